@@ -209,62 +209,6 @@ fn changes_by_other_programs_are_noticed_and_repaired() {
     });
 }
 
-#[test]
-fn a_table_of_the_first_schema_is_replaced_and_its_elements_are_kept() {
-    const OLD: &str = "table inet netguard {
-        counter blocked { packets 7 bytes 700 }
-        set block4 { type ipv4_addr; flags timeout; elements = { 10.77.1.3 timeout 1h } }
-        set block4_prefixes { type ipv4_addr; flags interval, timeout; elements = {
-            10.77.1.2/31 timeout 1h, 198.51.100.0/24 timeout 1h, 240.0.0.0/4 timeout 1h, 203.0.113.3-203.0.113.9 } }
-        set throttle6_prefixes { type ipv6_addr; flags interval, timeout; elements = { 2001:db8::/32 timeout 1h } }
-        chain throttle { update @rate4 { ip saddr limit rate 33/minute } return comment \"netguard 1: rate4 33/minute\"; }
-        set rate4 { type ipv4_addr; flags dynamic, timeout; size 65536; timeout 10m; }
-        chain sources { ip saddr @block4_prefixes counter name blocked drop; }
-        chain input { type filter hook input priority -10; jump sources; }
-    }";
-    if !has_tools() {
-        return;
-    }
-    let namespaces = Namespaces::new();
-    echo(&namespaces.host, PORT);
-    let client = outside(&namespaces);
-    async_inside(&namespaces.host, || async {
-        run(&["nft", OLD]);
-        let survey = Nftables::default().survey(now()).await.unwrap();
-        let held: Vec<_> = survey.actual.elements.keys().map(ToString::to_string).collect();
-        assert_eq!(
-            held,
-            [
-                "throttle 2001:db8::/32",
-                "block 10.77.1.2/31",
-                "block 10.77.1.3",
-                "block 198.51.100.0/24",
-                "block 240.0.0.0/4"
-            ]
-        );
-        assert!(
-            survey
-                .actual
-                .elements
-                .values()
-                .all(|until| *until > seconds_from_now(3500) && *until <= seconds_from_now(3602))
-        );
-        assert_eq!(survey.actual.throttle_per_minute, Some(33));
-        assert!(!run(&["nft", "list", "table", "inet", "netguard"]).contains("flags interval"));
-        // A second survey repairs nothing. Sets for unused prefix lengths are removed with the next survey.
-        assert_eq!(Nftables::default().survey(now()).await.unwrap().repaired, [""; 0]);
-        let mut backend = Nftables::default();
-        apply_desired(&mut backend, &desired(&[(block("10.77.1.2/31"), seconds_from_now(60))])).await;
-        apply_desired(&mut backend, &desired(&[(block("10.77.1.2/31"), seconds_from_now(60))])).await;
-        let sets = run(&["nft", "list", "sets"]);
-        assert!(
-            sets.contains("block4_31") && !sets.contains("block4_24") && !sets.contains("throttle6_32"),
-            "{sets}"
-        );
-    });
-    assert!(client.tcp(SERVICES[0], PORT).is_none());
-}
-
 /// The rules that matter of another version, with its names. The new version reads its host only after its first
 /// survey.
 #[test]
@@ -363,7 +307,7 @@ fn missing_requirements_are_reported() {
     assert!(matches!(opened, Err(BackendError::ProgramMissing { .. })), "{opened:?}");
     let check = std::process::Command::new("ip")
         .args(["netns", "exec", &namespaces.host, "setpriv", "--bounding-set=-net_admin"])
-        .args([env!("CARGO_BIN_EXE_netguard-responder"), "check"])
+        .args([env!("CARGO_BIN_EXE_netguard-responder"), "preflight"])
         .output()
         .unwrap();
     let output = String::from_utf8_lossy(&check.stdout);

@@ -107,7 +107,7 @@ fn other_programs_hooks_and_possible_bypasses_are_reported() {
         // Preflight changes nothing.
         assert_eq!(run(&["nft", "list", "ruleset"]), before);
 
-        let table = run(&[PROGRAM, "check", "--backend", "nftables"]);
+        let table = run(&[PROGRAM, "preflight", "--backend", "nftables"]);
         assert!(table.contains("hook     forward -50: inet others early (others), policy accept"), "{table}");
     });
 }
