@@ -56,7 +56,7 @@ fn event(event_type: &str, target: &str) -> WatchedEvent {
     let record = EventRecord::new(at, EventContext::default(), event);
     let id = EventId::Replicated { log_index: 41, number: 2 };
     let event = Arc::new(EmittedEvent::new(Some(id), record));
-    WatchedEvent { cursor: "1.0_1.a.1".parse().unwrap(), event }
+    WatchedEvent { cursor: "1.0".parse().unwrap(), event }
 }
 
 fn relay(receiver: Receiver, types: &[&str]) -> Relay {
