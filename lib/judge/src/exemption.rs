@@ -4,6 +4,7 @@
 
 use crate::{
     Judge, RecordContext,
+    measure::Measurement,
     rulebook::{PolicyScope, Rulebook},
     subject::SubjectKey,
 };
@@ -22,6 +23,9 @@ const REMEMBERED_FOR: Duration = Duration::from_secs(86_400);
 const SWEEP_EVERY: Duration = Duration::from_secs(3_600);
 /// Number of the intermediaries in a network among which the widest exemption is sought.
 const COMPARED: usize = 64;
+/// A balancer's checks of backends that are not up yet fail like a scan, so its scans count from this multiple of their
+/// thresholds. That is 60 ports: a balancer of AWS has at most 50 listeners, and `nmap -F` tries 100.
+const BEYOND_CHECKS: u64 = 4;
 
 /// Why automatic decisions spare a source, from the widest exemption to the narrowest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,6 +67,13 @@ impl Exemption {
         }
     }
 
+    /// Whether the failed connections of a measurement may be the source's health checks.
+    pub(super) fn covers_as_checks(self, measurement: &Measurement) -> bool {
+        matches!(self, Self::DeclaredProxy | Self::Inside)
+            && measurement.rule.row.measure.family() == Family::Scan
+            && measurement.value < measurement.threshold.saturating_mul(BEYOND_CHECKS)
+    }
+
     /// Returns how the alert about a spared attack begins, or `None` if the attacks of its clients are expected.
     pub(super) const fn alert(self) -> Option<&'static str> {
         match self {
@@ -82,11 +93,11 @@ impl Exemption {
             Self::TrustedProxy => "is a trusted proxy, so no automatic decision hits it",
             Self::Host => "is one of your hosts, so no automatic decision hits it",
             Self::DeclaredProxy => {
-                "is a proxy under `logs.proxies`, so only its own scans lead to decisions, and nothing that it passes on"
+                "is a proxy under `logs.proxies`, so only its own large scans lead to decisions, and nothing that it passes on"
             }
             Self::Inside => {
                 "is an inside address that a host has served, or that checks a port on a timer. It may be a load balancer or a \
-                 tunnel, so only its scans lead to decisions, unless the policy's `block_inside` has its network"
+                 tunnel, so only its large scans lead to decisions, unless the policy's `block_inside` has its network"
             }
             Self::Gateway => {
                 "carries most of the visitors of a website, so its requests to that website lead to no decision"

@@ -32,8 +32,9 @@ pub(super) fn narrow(
         // Balances and jails name their service.
         let own = measurement.ports_to_close.take();
         let ports = own.or_else(|| attacked_ports(measure, state));
-        measurement.is_spared =
-            exemption.is_some_and(|it| it.covers(measure, may_be_at_website(measure, ports, state)));
+        measurement.is_spared = exemption.is_some_and(|it| {
+            it.covers(measure, may_be_at_website(measure, ports, state)) || it.covers_as_checks(measurement)
+        });
         if standing >= Standing::Visitor && ports.is_none() {
             measurement.rule.max_verb = measurement.rule.max_verb.min(Verb::Throttle);
         } else if !policy.lacks_scopes {

@@ -127,7 +127,7 @@ pub struct Policy {
     /// Sources whose ordinary work looks like an attack.
     pub trusted: Trusted,
     /// Networks that are not public in which sources are blocked like public ones. Elsewhere, such a source that the
-    /// host has served may be a load balancer or tunnel, and only its scans lead to decisions. Hosts of the fleet are
+    /// host has served may be a load balancer or tunnel, and only its large scans lead to decisions. Hosts of the fleet are
     /// never blocked.
     // Programs of earlier releases refuse a policy that names it.
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -12,7 +12,7 @@ const NODE: &str = "192.0.2.11";
 type Attack = fn(&mut EvidenceRecord);
 
 fn scan(record: &mut EvidenceRecord) {
-    (1..=20).for_each(|port| failed(record, 1, port));
+    (1..=100).for_each(|port| failed(record, 1, port));
 }
 
 fn guessing(record: &mut EvidenceRecord) {
@@ -103,6 +103,36 @@ fn each_sort_of_source_is_spared_for_what_it_can_pass_on() {
         let others = [guessing, scan].map(|attack| decides(source, fact, attack));
         assert_eq!(others, expected[1..], "{source} {fact:?}");
     }
+}
+
+#[test]
+fn a_balancer_may_check_ports_that_were_never_open_and_is_reported() {
+    let checks: Attack = |record| (30_000..30_050).for_each(|port| failed(record, 1, port));
+    let mut test = TestJudge::with_sensors(1);
+    for _round in 0..30 {
+        assert!(!test.decides(BALANCER, Some(Fact::Served), checks));
+    }
+    assert_eq!(test.alerts(), [(Kind::MemberAttack, vec![BALANCER.parse().unwrap()])]);
+    assert!(test.decides(BALANCER, Some(Fact::Served), scan), "its checks do not hide a scan");
+
+    assert!(!decides(SCANNER, Some(Fact::DeclaredProxy), checks));
+    assert!(decides(BALANCER, None, checks), "no host has served it");
+    assert!(decides(SCANNER, Some(Fact::Gateway), checks), "anybody can pose as a gateway");
+}
+
+#[test]
+fn a_balancer_may_check_a_closed_port_on_every_host() {
+    let sweeps = |fact: Option<Fact>| {
+        let mut test = TestJudge::with_sensors(5);
+        (1..=5).any(|number| {
+            let check = |record: &mut EvidenceRecord| {
+                failed(record, number, 30_080);
+                fact.into_iter().for_each(|fact| record.counters.add(fact, 1));
+            };
+            !test.observe(&format!("web-{number}"), check, BALANCER).is_empty()
+        })
+    };
+    assert_eq!([Some(Fact::Served), None].map(sweeps), [false, true]);
 }
 
 #[test]
