@@ -21,9 +21,9 @@ NETGUARD_DATA ?= ../shared/data
 export CARGO_TERM_COLOR ?= never
 # There are two sets of features. Whatever has the lab or the tests selects the whole workspace.
 # Releases have only the programs of users, with Kafka.
-DEMO_PROGRAMS ?= target/demo
+DEMO_PROGRAMS ?= target/debug
 BUILD = $(CARGO) build --locked
-BUILD_DEMO = $(BUILD) --profile demo --workspace
+BUILD_DEMO = $(BUILD) --workspace
 BUILD_LAB = $(BUILD) --release --workspace --bins
 MEASUREMENTS := access logs relay console intel decoys learn simulate fleet host
 TIMED := scripts/gate/timed.sh
@@ -93,9 +93,9 @@ test-full:
 	@echo "PROPTEST_RNG_SEED=$$PROPTEST_RNG_SEED repeats the inputs of this run"
 	scripts/gate/summary.sh $(MAKE) --no-print-directory test test-system load-test lint-release
 
-# This profile has no debug assertions, like releases.
+# Releases have no debug assertions.
 lint-release:
-	$(TIMED) "lints of the releases' features" $(CARGO) clippy --locked --profile demo --workspace \
+	$(TIMED) "lints of the releases' features" $(CARGO) clippy --locked --release --workspace \
 		--exclude netguard-lab --exclude netguard-features --exclude netguard-testkit --exclude netguard-world \
 		--features netguard-relay/kafka,netguard-fuzz/targets -- -D warnings
 

@@ -52,11 +52,9 @@ pub(crate) fn own_role(role: &str) -> Option<Command> {
     Some(command)
 }
 
-/// Requests both from the coordinator's program beside this one, which alone reads its settings and its keys.
+/// Requests both from the coordinator's role, which alone reads its settings and its keys.
 fn from_local_coordinator(data_dir: Option<&Path>) -> Option<(PathBuf, Vec<String>)> {
-    let own = env::current_exe().ok()?;
-    let mut command =
-        own_role("coordinator").unwrap_or_else(|| Command::new(own.with_file_name("netguard-coordinator")));
+    let mut command = own_role("coordinator")?;
     let place = data_dir.map(|directory| ("NETGUARD_DATA_DIR", directory));
     let output = command.arg("root-identity").envs(place).stderr(Stdio::inherit()).output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;

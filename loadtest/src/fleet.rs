@@ -167,7 +167,7 @@ impl Drop for Fleet {
     }
 }
 
-/// The directory of the daemons' binaries.
+/// The directory of `netguard`, and of the links to it.
 #[derive(Debug, Clone)]
 pub struct Binaries {
     directory: PathBuf,
@@ -175,24 +175,20 @@ pub struct Binaries {
 }
 
 impl Binaries {
-    /// Uses the given directory, or else the one of this program. Fails if a binary is missing.
+    /// Uses the given directory, or else the one of this program. Fails if `netguard` is missing.
     pub fn find(directory: Option<&Path>) -> anyhow::Result<Self> {
         let directory = match directory {
             // Programs are started in other directories.
             Some(directory) => std::path::absolute(directory)?,
             None => std::env::current_exe()?.parent().context("this program is in no directory")?.to_owned(),
         };
-        let binaries = Self { directory, coordinator_environment: Vec::new() };
-        for name in ["netguard-coordinator", "netguard-sensor", "netguard-responder", "netguard-admin"] {
-            if !binaries.directory.join(name).is_file() {
-                bail!(
-                    "{name} is not in {}: build it with `cargo build -p {name}`, or name the directory with \
-                     --bin-dir",
-                    binaries.directory.display()
-                );
-            }
+        if !directory.join("netguard").is_file() {
+            bail!(
+                "netguard is not in {}: build it with `cargo build --workspace --bins`, or name the directory with --bin-dir",
+                directory.display()
+            );
         }
-        Ok(binaries)
+        Ok(Self { directory, coordinator_environment: Vec::new() })
     }
 
     /// Adds a variable to the environment of the coordinators.

@@ -3,6 +3,7 @@
 use crate::cluster::{Cluster, TIMEOUT};
 use netguard_client::encryption::{KEY_FILE_VARIABLE, OperatorKeys};
 use netguard_proto::v1::SaveSnapshotRequest;
+use netguard_testkit::programs::program;
 use std::{
     path::{Path, PathBuf},
     process::{Command, Output},
@@ -10,7 +11,7 @@ use std::{
 
 /// Runs `netguard-coordinator` with the operator's key in `key_file`, or without one.
 fn run(arguments: &[&str], key_file: Option<&Path>) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_netguard-coordinator"));
+    let mut command = Command::new(program("coordinator"));
     command.args(arguments).env_remove(KEY_FILE_VARIABLE).env_remove("CREDENTIALS_DIRECTORY");
     if let Some(key_file) = key_file {
         command.env(KEY_FILE_VARIABLE, key_file);

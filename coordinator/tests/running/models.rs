@@ -18,7 +18,7 @@ use netguard_learn::{
 use netguard_proto::v1::{
     self, admin_service_client::AdminServiceClient, preview_request::Change, sensor_message::Of as Message,
 };
-use netguard_testkit::waiting::until;
+use netguard_testkit::{programs::program, waiting::until};
 use std::{fs, ops::Range, process::Command, time::Duration};
 
 const WHY: &str = "model 1: peers 340, usually 4";
@@ -134,7 +134,7 @@ fn offline_training_gives_the_same_bytes_for_the_same_samples_and_seed() {
     let dir = tempfile::tempdir().unwrap();
     let train = |frames: &[Vec<u8>], options: &[&str]| {
         fs::write(dir.path().join("a.samples"), frames.concat()).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_netguard-coordinator"));
+        let mut command = Command::new(program("coordinator"));
         command.current_dir(&dir).args(["train", "--samples", ".", "--seed", "7", "--out", "model"]);
         let output = command.args(options).output().unwrap();
         (

@@ -7,6 +7,7 @@ use netguard_proto::v1::{
     CreateTokenRequest, EnrollRequest, admin_service_client::AdminServiceClient,
     enroll_service_client::EnrollServiceClient,
 };
+use netguard_testkit::programs::program;
 use std::{path::Path, process::Stdio};
 use tempfile::TempDir;
 use tokio::{
@@ -77,7 +78,7 @@ async fn run(dir: &Path) -> (Child, String) {
     let config = dir.join("coordinator.yaml");
     std::fs::write(&config, "telemetry: {log: info}\n").unwrap();
     let any = "127.0.0.1:0";
-    let mut child = Command::new(env!("CARGO_BIN_EXE_netguard-coordinator"))
+    let mut child = Command::new(program("coordinator"))
         .arg("run")
         .arg("--config")
         .arg(config)

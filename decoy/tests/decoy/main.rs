@@ -2,7 +2,7 @@
 
 #![cfg(test)]
 
-use netguard_testkit::{requirements::has_programs, waiting::wait_until};
+use netguard_testkit::{programs::program, requirements::has_programs, waiting::wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 use std::{
     fs,
@@ -11,8 +11,6 @@ use std::{
     path::Path,
     process::{Child, Command, Stdio},
 };
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard-decoy");
 
 struct Decoy {
     supervisor: Child,
@@ -25,7 +23,7 @@ impl Decoy {
         let script =
             format!("exec \"$0\" try --data-dir \"$1\" {protocol}:127.0.0.1:0 7<\"$0\" >\"$1/printed\"");
         let mut supervisor = Command::new("sh")
-            .args(["-c", &script, PROGRAM])
+            .args(["-c", &script, &program("decoy")])
             .arg(directory)
             .env("NETGUARD_TOKEN", "secret")
             .stderr(Stdio::piped())
@@ -82,7 +80,7 @@ impl Drop for Decoy {
 
 #[test]
 fn a_confined_process_cannot_connect_open_run_or_signal() {
-    let output = Command::new(PROGRAM).arg("escape").output().unwrap();
+    let output = Command::new(program("decoy")).arg("escape").output().unwrap();
     let attempts: Vec<serde_json::Value> =
         serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
     assert!(attempts.iter().all(|attempt| attempt["refused"] == true), "{attempts:?}");

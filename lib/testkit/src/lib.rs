@@ -11,6 +11,7 @@ pub mod network;
 pub mod packets;
 pub mod pcap;
 pub mod power_cut;
+pub mod programs;
 pub mod random;
 pub mod requirements;
 pub mod servers;

@@ -16,7 +16,6 @@ use std::{
     io,
     net::{Ipv4Addr, TcpListener},
     os::fd::AsRawFd as _,
-    path::Path,
 };
 use tonic::{Request, metadata::MetadataValue};
 
@@ -66,9 +65,6 @@ impl Console {
         settings: Value,
     ) -> anyhow::Result<Self> {
         let program = binaries.path("netguard-console")?;
-        if !Path::new(&program).is_file() {
-            bail!("{program} is missing: build it with `cargo build -p netguard-console`");
-        }
         let coordinators: Vec<_> = world.coordinators.iter().map(agents_address).collect();
         let server = coordinators.first().context("the world has no coordinators")?;
         let data_dir = path_to_string(&world.scratch().join(name))?;

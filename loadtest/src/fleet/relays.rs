@@ -10,7 +10,7 @@ use crate::world::{World, namespace::Namespace, process::Process};
 use anyhow::{Context, bail};
 use serde_json::Value;
 use std::{
-    path::{Path, PathBuf},
+    path::PathBuf,
     time::{Duration, Instant},
 };
 
@@ -46,9 +46,6 @@ impl Relay {
         log: &str,
     ) -> anyhow::Result<Self> {
         let program = binaries.path("netguard-relay")?;
-        if !Path::new(&program).is_file() {
-            bail!("{program} is missing: build it with `cargo build -p netguard-relay`");
-        }
         let coordinators: Vec<_> = world.coordinators.iter().map(agents_address).collect();
         let data_dir = path_to_string(&world.scratch().join(name))?;
         let server = coordinators.first().context("the world has no coordinators")?;

@@ -114,7 +114,7 @@ impl Coordinators {
 /// Returns the path of `netguard-admin`, which is in the same directory as the lab.
 pub fn admin_program() -> PathBuf {
     let program = Path::new(env!("CARGO_BIN_EXE_netguard-lab")).with_file_name("netguard-admin");
-    assert!(program.is_file(), "build it first: cargo build -p netguard-admin");
+    assert!(program.is_file(), "build it first: cargo build -p netguard");
     program
 }
 

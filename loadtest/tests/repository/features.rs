@@ -51,9 +51,7 @@ fn each_crate_is_tested_with_the_features_of_the_workspace() {
 
 #[test]
 fn the_demo_has_the_features_of_the_tests() {
-    assert!(
-        include_str!("../../../Makefile").contains("\nBUILD_DEMO = $(BUILD) --profile demo --workspace\n")
-    );
+    assert!(include_str!("../../../Makefile").contains("\nBUILD_DEMO = $(BUILD) --workspace\n"));
     let (demo, tests) = (libraries("--workspace --edges=no-dev"), libraries("--workspace"));
     assert_eq!(demo.difference(&tests).collect::<Vec<_>>(), [""; 0], "the gate does not compile these");
 }

@@ -12,6 +12,7 @@ use netguard_responder::{
     backend::{Backend, Iptables, Nftables},
     conformance::{apply_desired, block, desired, now, seconds_from_now},
 };
+use netguard_testkit::programs::program;
 use std::time::{Duration, Instant};
 
 const PORT: u16 = 8080;
@@ -73,7 +74,7 @@ fn a_block_stays_in_force_when_interfaces_change() {
         let survey = nftables.survey(now()).await.unwrap();
         assert!(survey.repaired.is_empty(), "{:?}", survey.repaired);
         let found: serde_json::Value = serde_json::from_str(&run(&[
-            env!("CARGO_BIN_EXE_netguard-responder"),
+            &program("responder"),
             "preflight",
             "--backend",
             "nftables",

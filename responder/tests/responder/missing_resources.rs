@@ -9,6 +9,7 @@ use crate::{
 };
 use netguard_core::change::Entry;
 use netguard_responder::conformance::managed_hosts;
+use netguard_testkit::programs::program;
 use std::{
     fs::{self, File},
     path::{Path, PathBuf},
@@ -79,7 +80,7 @@ impl Host {
         let script = format!(
             "{shell} && PATH={}:$PATH exec {} run --config {}",
             self.path("bin").display(),
-            env!("CARGO_BIN_EXE_netguard-responder"),
+            program("responder"),
             self.path("responder.yaml").display()
         );
         let log = self.path("log");

@@ -17,6 +17,7 @@ use netguard_responder::{
     enforcer::Enforcer,
     metrics::ResponderMetrics,
 };
+use netguard_testkit::programs::program;
 use std::{
     collections::BTreeSet,
     net::Ipv4Addr,
@@ -307,7 +308,7 @@ fn missing_requirements_are_reported() {
     assert!(matches!(opened, Err(BackendError::ProgramMissing { .. })), "{opened:?}");
     let check = std::process::Command::new("ip")
         .args(["netns", "exec", &namespaces.host, "setpriv", "--bounding-set=-net_admin"])
-        .args([env!("CARGO_BIN_EXE_netguard-responder"), "preflight"])
+        .args([&program("responder"), "preflight"])
         .output()
         .unwrap();
     let output = String::from_utf8_lossy(&check.stdout);

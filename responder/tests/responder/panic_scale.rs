@@ -17,13 +17,13 @@ use netguard_responder::{
     backend::{Backend, Iptables, Nftables, iptables::Variant},
     conformance::{now, seconds_from_now},
 };
+use netguard_testkit::programs::program;
 use std::{
     net::Ipv4Addr,
     process::Command,
     time::{Duration, Instant},
 };
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard-responder");
 const GOAL: Duration = Duration::from_secs(2);
 /// Number of actions in one transaction while filling the sets.
 const AT_ONCE: u32 = 100_000;
@@ -67,7 +67,7 @@ fn panic_removes_many_elements_in_time() {
                 }
                 let directory = tempfile::tempdir().unwrap();
                 let began = Instant::now();
-                let output = Command::new(PROGRAM)
+                let output = Command::new(program("responder"))
                     .arg("panic")
                     .args(["--data-dir", directory.path().join("data").to_str().unwrap()])
                     .args(["--run-dir", directory.path().join("run").to_str().unwrap()])

@@ -3,9 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
 use crate::namespaces::{Namespaces, async_inside, has_tools, has_tools_and, run};
+use netguard_testkit::programs::program;
 use std::process::Command;
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard-responder");
 
 /// Rules like those of a container host: Docker's chains with a policy that drops, and a bridge. Flowtables
 /// are only tested with the parser, since not every kernel supports them.
@@ -20,7 +19,8 @@ table inet others {
 ";
 
 fn preflight(more: &[&str]) -> (bool, serde_json::Value, String) {
-    let output = Command::new(PROGRAM).args(["preflight", "-o", "json"]).args(more).output().unwrap();
+    let output =
+        Command::new(program("responder")).args(["preflight", "-o", "json"]).args(more).output().unwrap();
     let errors = String::from_utf8_lossy(&output.stderr).into_owned();
     let json = serde_json::from_slice(&output.stdout);
     (output.status.success(), json.unwrap_or_else(|error| panic!("{error}: {errors}")), errors)
@@ -107,7 +107,7 @@ fn other_programs_hooks_and_possible_bypasses_are_reported() {
         // Preflight changes nothing.
         assert_eq!(run(&["nft", "list", "ruleset"]), before);
 
-        let table = run(&[PROGRAM, "preflight", "--backend", "nftables"]);
+        let table = run(&[&program("responder"), "preflight", "--backend", "nftables"]);
         assert!(table.contains("hook     forward -50: inet others early (others), policy accept"), "{table}");
     });
 }
@@ -125,7 +125,7 @@ fn a_host_with_rules_in_iptables_legacy_gets_nftables_too() {
         // A backend that is given explicitly is checked anyway.
         assert_eq!(preflight(&["--backend", "iptables"]).1["backend"], "iptables");
         let table = Command::new("setpriv")
-            .args(["--bounding-set=-net_admin", PROGRAM, "preflight", "--backend", "iptables"])
+            .args(["--bounding-set=-net_admin", &program("responder"), "preflight", "--backend", "iptables"])
             .output()
             .unwrap();
         let output = String::from_utf8_lossy(&table.stdout);
@@ -234,7 +234,7 @@ fn bypasses_before_our_hooks_are_reported() {
         assert_eq!(severity_of(&run_preflight(), "netdev chains", "early first"), Some("fine"));
 
         // Without other programs, filters are still found, and a note names the missing check and its package.
-        let output = Command::new(PROGRAM)
+        let output = Command::new(program("responder"))
             .args(["preflight", "-o", "json", "--backend", "memory"])
             .env("PATH", "/nonexistent")
             .output()

@@ -7,7 +7,7 @@ use crate::{
     cluster::{Ca, Coordinator, Pushes, block, enrol, part, send},
     namespaces::{Client, Namespaces, async_inside, echo, has_tools, run},
 };
-use netguard_testkit::waiting::eventually;
+use netguard_testkit::{programs::program, waiting::eventually};
 use std::{
     path::Path,
     process::{Child, Command, Output},
@@ -20,7 +20,6 @@ use std::{
 use tempfile::TempDir;
 
 const PORT: u16 = 8080;
-pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard-responder");
 
 /// A coordinator and a responder's directories, in the namespace of the thread.
 pub(crate) struct Site {
@@ -41,7 +40,7 @@ impl Site {
     }
 
     fn start(&self) -> Responder {
-        self.start_by(&mut Command::new(PROGRAM))
+        self.start_by(&mut Command::new(program("responder")))
     }
 
     pub(crate) fn start_by(&self, program: &mut Command) -> Responder {
@@ -58,7 +57,7 @@ impl Site {
 
     /// Runs one of the commands for an emergency stop.
     pub(crate) fn command(&self, name: &str, more: &[&str]) -> Output {
-        Command::new(PROGRAM)
+        Command::new(program("responder"))
             .arg(name)
             .arg("--data-dir")
             .arg(self.data())
@@ -253,14 +252,14 @@ fn panic_works_without_a_disk_and_reports_missing_permissions() {
             command.output().unwrap()
         };
         run(&["nft", "add table inet netguard"]);
-        let refused = panic(&["setpriv", "--bounding-set=-net_admin", PROGRAM]);
+        let refused = panic(&["setpriv", "--bounding-set=-net_admin", &program("responder")]);
         assert!(
             !refused.status.success() && text_of(&refused).contains("CAP_NET_ADMIN"),
             "{}",
             text_of(&refused)
         );
         assert!(enforced() || ruleset().contains("table inet netguard"));
-        let done = panic(&[PROGRAM]);
+        let done = panic(&[&program("responder")]);
         assert!(done.status.success() && ruleset().contains("netguard_off"), "{}", text_of(&done));
         assert!(!Path::new("/nonexistent").exists());
     });

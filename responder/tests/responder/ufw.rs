@@ -12,6 +12,7 @@ use netguard_responder::{
         self, apply_desired, block, desired, managed_hosts, now, seconds_from_now, shield, throttle,
     },
 };
+use netguard_testkit::programs::program;
 use std::{
     path::{Path, PathBuf},
     time::{Duration, Instant},
@@ -70,7 +71,7 @@ impl Host {
     fn backend_with(&self, treatment: Treatment) -> Ufw {
         Ufw::new(treatment, &self.path("state"))
             .at_root(self.directory.path())
-            .with_responder(Path::new(env!("CARGO_BIN_EXE_netguard-responder")))
+            .with_responder(Path::new(&program("responder")))
     }
 
     /// Returns the mode and the content of all ufw files.

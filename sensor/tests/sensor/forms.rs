@@ -10,6 +10,7 @@ mod unreadable;
 use netguard_testkit::{
     packets::{SYN, ethernet, tcp, with_checksums},
     pcap::{ByteOrder, pcap},
+    programs::program,
     requirements::has_programs,
 };
 use std::{
@@ -21,7 +22,6 @@ use std::{
 };
 use tempfile::TempDir;
 
-const SENSOR: &str = env!("CARGO_BIN_EXE_netguard-sensor");
 /// Number of ports that the scanner in the capture tries.
 const PORTS: u16 = 60;
 const SCANNER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 9);
@@ -47,7 +47,7 @@ impl TestDirectory {
     }
 
     fn read(&self, name: &str) -> Output {
-        Command::new(SENSOR).arg("--read").arg(self.at(name)).output().unwrap()
+        Command::new(program("sensor")).arg("--read").arg(self.at(name)).output().unwrap()
     }
 }
 

@@ -16,6 +16,7 @@ use netguard_sensor::{
 };
 use netguard_testkit::{
     network::{inside, ip},
+    programs::program,
     requirements::has_programs,
 };
 use std::{
@@ -194,9 +195,9 @@ fn interfaces_are_listed_with_the_reason_why_one_cannot_be_captured() {
         &world.host,
         "link add br0 type bridge\nlink set eth0 master br0\nlink add idle0 type veth peer name idle1",
     );
-    let sensor = env!("CARGO_BIN_EXE_netguard-sensor");
+    let sensor = program("sensor");
     let output = Command::new("ip")
-        .args(["netns", "exec", &world.host, sensor, "interfaces", "-o", "json"])
+        .args(["netns", "exec", &world.host, &sensor, "interfaces", "-o", "json"])
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -5,7 +5,7 @@ use crate::{
     cluster::{block, part, send},
     namespaces::{Client, ip, run},
     preflight::xdp_object,
-    stopping::{PROGRAM, RepeatedRequests, Responder, Site},
+    stopping::{RepeatedRequests, Responder, Site},
 };
 use aya::programs::{LinkOrder, SchedClassifier, TcAttachType, tc::TcAttachOptions};
 use netguard_core::{
@@ -19,7 +19,10 @@ use netguard_responder::{
     config::EbpfMode,
     conformance::{now, seconds_from_now},
 };
-use netguard_testkit::waiting::{TIMEOUT, eventually};
+use netguard_testkit::{
+    programs::program,
+    waiting::{TIMEOUT, eventually},
+};
 use std::{
     fs,
     net::{IpAddr, Ipv4Addr},
@@ -35,7 +38,9 @@ fn start(site: &Site, capabilities: &str, settings: &str) -> Responder {
     fs::write(&file, settings).unwrap();
     let mut command = Command::new("setpriv");
     site.start_by(
-        command.args([capabilities, "--no-new-privs", PROGRAM]).env("NETGUARD_RESPONDER_CONFIG", file),
+        command
+            .args([capabilities, "--no-new-privs", &program("responder")])
+            .env("NETGUARD_RESPONDER_CONFIG", file),
     )
 }
 
@@ -88,7 +93,7 @@ fn the_program_follows_a_bypass_leaves_no_gap_in_restarts_and_obeys_panic() {
         }
         assert_eq!(requests.finish(), 0);
         assert_eq!(SchedClassifier::query_tcx("outer", TcAttachType::Ingress).unwrap().1.len(), 1);
-        let notes = run(&[PROGRAM, "preflight", "--backend", "nftables"]);
+        let notes = run(&[&program("responder"), "preflight", "--backend", "nftables"]);
         assert!(notes.contains("throttles at outer, inner") && !notes.contains("may redirect"), "{notes}");
 
         assert!(site.command("panic", &[]).status.success());

@@ -9,14 +9,12 @@ use netguard_responder::{
     backend::iptables::Variant,
     conformance::{apply_desired, block, desired, seconds_from_now, shield},
 };
-use netguard_testkit::requirements::can_run;
+use netguard_testkit::{programs::program, requirements::can_run};
 use std::{
     path::{Path, PathBuf},
     process::{Command, Output},
 };
 use tempfile::TempDir;
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard-responder");
 
 /// The part of a host's disk that matters here: `/etc/iptables` survives a boot.
 struct Disk {
@@ -45,6 +43,7 @@ impl Disk {
             Path::new(env!("CARGO_MANIFEST_DIR")).join("../packaging/netfilter-persistent/12-netguard");
         let packaged = packaged.display();
         let (plugins, plugin_dir) = (plugins.join(" "), "/usr/share/netfilter-persistent/plugins.d");
+        let responder = program("responder");
         let commands = format!(
             "mount -t tmpfs tmpfs /run; mkdir -p {root}/over; mount -t tmpfs tmpfs {root}/over
              for part in etc usr; do
@@ -54,7 +53,7 @@ impl Disk {
                  cp -a {tools}/$part/. /$part
              done
              mkdir -p /etc/iptables; mount --bind {root}/iptables /etc/iptables
-             cp {packaged} {plugin_dir}; ln -sf {PROGRAM} /usr/bin/netguard-responder
+             cp {packaged} {plugin_dir}; ln -sf {responder} /usr/bin/netguard-responder
              for plugin in {plugin_dir}/*; do
                  case ' {plugins} ' in *\" ${{plugin##*/}} \"*) ;; *) rm $plugin ;; esac
              done
@@ -210,9 +209,10 @@ fn panic_empties_sets_that_other_rules_use_and_reports_them() {
         let namespaces = host_with_rules(variant);
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path().display();
+        let responder = program("responder");
         let output = crate::iptables::on_host(
             &namespaces,
-            &format!("{PROGRAM} panic --data-dir {root}/data --run-dir {root}/run"),
+            &format!("{responder} panic --data-dir {root}/data --run-dir {root}/run"),
         );
         assert!(output.contains("netguard-block4 were emptied"), "{output}");
         let sets = crate::iptables::on_host(&namespaces, "ipset save");
