@@ -195,11 +195,7 @@ impl Restore {
 
 /// Loads the given configuration file, or the default one if it exists.
 fn load_config(named: Option<&Path>) -> anyhow::Result<ResponderConfig> {
-    let loaded: ResponderConfig = config::layers::load_for_role(named, CONFIG)?;
-    let Some(path) = config::chosen_file(named, CONFIG).filter(|path| path.exists()) else {
-        return Ok(loaded);
-    };
-    Ok(ResponderConfig { renamed: config::find_renamed::<ResponderConfig>(path)?, ..loaded })
+    Ok(config::layers::load_for_role(named, CONFIG)?)
 }
 
 impl Run {

@@ -10,11 +10,7 @@ use netguard_core::{
     known_peers::{LOWEST_CONNECTION_AGE, MIN_CONNECTION_AGE},
     net::Prefix,
 };
-use netguard_daemon::{
-    config::{HumanDuration, RenamedSetting},
-    privileges::Sandbox,
-    telemetry::TelemetryConfig,
-};
+use netguard_daemon::{config::HumanDuration, privileges::Sandbox, telemetry::TelemetryConfig};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use std::{
@@ -107,16 +103,11 @@ pub struct ResponderConfig {
     pub confirm: Confirm,
     /// How long a connection has to exist, with traffic in both directions, before its peer becomes a known
     /// peer, which is protected from wrong decisions.
-    #[serde(alias = "good_after")]
-    #[schemars(extend("x-former-name" = "good_after"))]
     pub known_peer_after: HumanDuration,
     /// No setting any more. Files of earlier releases may name it.
-    #[serde(alias = "unreachable_lapse")]
     #[schemars(skip)]
     pub remove_after_disconnect: Option<HumanDuration>,
     /// Answers reverse proxies whether a client may pass. Without this setting nothing listens.
-    #[serde(alias = "gate")]
-    #[schemars(extend("x-former-name" = "gate"))]
     pub forward_auth: Option<ForwardAuthConfig>,
     /// Whether the program gives up the rights that it does not need while it runs.
     pub sandbox: Sandbox,
@@ -125,9 +116,6 @@ pub struct ResponderConfig {
     /// Whether a coordinator runs in this process, which then sets the process' time.
     #[serde(skip)]
     pub beside_coordinator: bool,
-    /// The settings that the file gives by a former name.
-    #[serde(skip)]
-    pub renamed: Vec<RenamedSetting>,
 }
 
 /// When changes need a confirmation. After such a change, a coordinator and the default gateway have to
@@ -177,7 +165,6 @@ impl Default for ResponderConfig {
             sandbox: Sandbox::default(),
             telemetry: TelemetryConfig::default(),
             beside_coordinator: false,
-            renamed: Vec::new(),
         }
     }
 }
@@ -198,7 +185,7 @@ impl ResponderConfig {
         self.decoys.check()?;
         anyhow::ensure!(
             self.known_peer_after.0 >= LOWEST_CONNECTION_AGE,
-            "known_peer_after (formerly good_after) is {}: use at least 10s, or 5m on hosts with logins (a client that guesses passwords stays connected for 2m)",
+            "known_peer_after is {}: use at least 10s, or 5m on hosts with logins (a client that guesses passwords stays connected for 2m)",
             self.known_peer_after
         );
         self.forward_auth.as_ref().map_or(Ok(()), ForwardAuthConfig::check)
@@ -247,8 +234,6 @@ mod tests {
             ("forward_auth: { trusted_proxies: [10.0.0.1/8] }", "10.0.0.0/8"),
             ("forward_auth: { on_error: maybe }", "maybe"),
             ("forward_auth: { trusted: [] }", "trusted"),
-            ("gate: {}\nforward_auth: {}", "forward_auth"),
-            ("good_after: 5m\nknown_peer_after: 5m", "known_peer_after"),
         ] {
             let error = parse(bad).unwrap_err();
             assert!(error.contains("responder.yaml") && error.contains(expected), "{error}");
@@ -289,14 +274,5 @@ mod tests {
         }
         let nobody = ResponderConfig::default().check().unwrap_err().to_string();
         assert!(nobody.contains("--coordinator"));
-    }
-
-    #[test]
-    fn the_names_of_version_0_1_0_still_work() {
-        let config = parse("good_after: 7m\nunreachable_lapse: 3h\ngate: { header: X-Real-IP }\n").unwrap();
-        let current =
-            "known_peer_after: 7m\nremove_after_disconnect: 3h\nforward_auth: { header: X-Real-IP }\n";
-        assert_eq!(format!("{config:?}"), format!("{:?}", parse(current).unwrap()));
-        assert_eq!(config.known_peer_after, HumanDuration(Duration::from_secs(7 * 60)));
     }
 }

@@ -5,7 +5,7 @@ use crate::{
     config::{BackendKind, ResponderConfig},
     preflight::{self, Severity},
 };
-use netguard_daemon::{config::RenamedSetting, ownership, self_test::SelfTestReport};
+use netguard_daemon::{ownership, self_test::SelfTestReport};
 use std::time::SystemTime;
 
 /// Checks everything that `run` needs.
@@ -15,9 +15,6 @@ pub async fn run(config: &ResponderConfig) -> SelfTestReport {
     let settings = if credentials.is_ok() { config.check_rules() } else { config.check() };
     let settings = settings.map(|()| format!("{} coordinators", config.coordinators.len()));
     findings.add("configuration", settings);
-    for RenamedSetting { former, current } in &config.renamed {
-        findings.warn("configuration", &format!("`{former}` is called `{current}` now; both names work"));
-    }
     if config.remove_after_disconnect.is_some() {
         let warning =
             "`remove_after_disconnect` has no effect any more, since blocks last to their end: delete it";
@@ -61,7 +58,6 @@ mod tests {
         let config = ResponderConfig {
             backend: BackendKind::Memory,
             data_dir: data.path().to_owned(),
-            renamed: vec![RenamedSetting { former: "gate".into(), current: "forward_auth".into() }],
             ..ResponderConfig::default()
         };
         let findings = run(&config).await;
@@ -71,8 +67,6 @@ mod tests {
             assert!(line.is_some_and(|line| line.starts_with("FAULT")), "{fault}: {text}");
         }
         assert!(text.contains("ok     firewall: memory"), "{text}");
-        let renamed = "configuration: `gate` is called `forward_auth` now";
-        assert!(text.contains(renamed), "{text}");
         assert!(findings.result().is_err());
         assert_eq!(std::fs::read_dir(data.path()).unwrap().count(), 0, "the data directory was changed");
     }

@@ -67,7 +67,7 @@ run_documented journalctl 's/-fu/-u/'
 netguard-admin --identity /var/lib/netguard/standalone/admin status
 eventually session_kept
 rm /shared/port
-echo 'decoys: [telnet]' >>/etc/netguard/standalone.yaml
+echo 'decoys: [telnet]' >>/etc/netguard/netguard.yaml
 systemctl restart netguard
 decoy_greets 23
 

@@ -111,7 +111,7 @@ for number in 1 2; do
             echo "coordinators: [$servers]"
             echo "data_dir: $data"
             [ $role = sensor ] && printf 'interfaces: [eth0]\nlogs: {discover: "off", files: [{path: %s}]}\n' "${logs[$number]}"
-            [ $role = responder ] && printf 'backend: nftables\nrun_dir: %s\ngood_after: 10s\n' "$data-run"
+            [ $role = responder ] && printf 'backend: nftables\nrun_dir: %s\nknown_peer_after: 10s\n' "$data-run"
         } >"$data.yaml"
         ip netns exec "host-$number" "netguard-$role" run --config "$data.yaml" >"$data.log" 2>&1 &
         pids[$role-$number]=$!

@@ -2,7 +2,10 @@
 
 use crate::{
     cleanup::Cleanup,
-    fleet::{InFleet, Init, Join, Leave, Migrate, Place, Recover, Restore, Services, Status, UnitStep},
+    fleet::{
+        InFleet, Init, Join, Leave, Migrate, Place, Recover, Restore, Services, Status, UnitStep,
+        old_settings,
+    },
     forwarding,
     pages::{self, PagesArgs},
     run::Run,
@@ -122,6 +125,12 @@ pub(crate) fn main(mut arguments: Vec<OsString>) -> ExitCode {
     };
     match command {
         Command::Run(mut run) => {
+            // A container, and a host without the package, have no other step of an upgrade.
+            if run.config.is_none()
+                && let Err(error) = old_settings::convert()
+            {
+                return program::report("netguard", Err(error));
+            }
             if let Some(host) = InFleet::find(&run) {
                 return on_one_thread(host.run(&run));
             }

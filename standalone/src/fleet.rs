@@ -23,6 +23,7 @@ mod leave;
 mod mail;
 pub(crate) mod member;
 mod migrate;
+pub(crate) mod old_settings;
 mod processes;
 mod question;
 mod record;

@@ -7,12 +7,10 @@
 mod duration;
 mod file;
 pub mod layers;
-mod renamed;
 mod size;
 
 pub use duration::{HumanDuration, parse_duration};
 pub use file::{read_group_secret, read_secret};
-pub use renamed::{RenamedSetting, find_renamed};
 pub use size::HumanSize;
 
 use serde::de::DeserializeOwned;
@@ -47,8 +45,7 @@ impl ConfigError {
 }
 
 /// Returns the file that a flag names, or else the default file if it exists.
-#[must_use]
-pub fn chosen_file<'a>(named: Option<&'a Path>, default: &'a str) -> Option<&'a Path> {
+fn chosen_file<'a>(named: Option<&'a Path>, default: &'a str) -> Option<&'a Path> {
     let default = Path::new(default);
     named.or_else(|| default.exists().then_some(default))
 }

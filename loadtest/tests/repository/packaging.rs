@@ -80,10 +80,11 @@ fn configuration_files_are_valid_with_and_without_their_optional_settings() {
     let [installed, _]: [ConsoleConfig; 2] = parse_with_and_without_optional_settings("console.yaml");
     installed.check().unwrap();
     assert!(installed.listen.ip().is_loopback(), "a new installation must serve this host only");
-    let [installed, _]: [StandaloneConfig; 2] = parse_with_and_without_optional_settings("standalone.yaml");
-    assert!(!installed.enforce, "a new installation must not block anything");
     let [installed, _]: [StandaloneConfig; 2] = parse_with_and_without_optional_settings("netguard.yaml");
-    assert!(!installed.enforce && installed.backend.is_none(), "it must not hide the former file");
+    assert!(
+        !installed.enforce && installed.backend.is_none(),
+        "it must not block, nor hide the files of roles"
+    );
 }
 
 /// A disk may be full for hours. Nobody should have to start the services of all hosts by hand afterwards.

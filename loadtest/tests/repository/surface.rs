@@ -126,7 +126,7 @@ fn all_groups_of_names_are_read() {
         ("responder.yaml ", 30),
         ("relay.yaml ", 15),
         ("console.yaml ", 10),
-        ("standalone.yaml ", 10),
+        ("netguard.yaml ", 10),
         ("policy ", 50),
         ("kind ", 25),
         ("metric ", 100),

@@ -58,7 +58,7 @@ eventually "doctor checks the firewall, and finds no fault" prints "this host's 
 
 check "the container stops without an error" stop
 check "the block outlasts it" is_blocked
-printf '%s\n' 'ebpf: "on"' 'decoys: [ftp]' >"$host/etc/netguard/standalone.yaml"
+printf '%s\n' 'ebpf: "on"' 'decoys: [ftp]' >"$host/etc/netguard/netguard.yaml"
 # The reference says to add this capability for the eBPF program.
 service=$(jq '.cap_add += ["BPF"]' <<<"$service")
 capabilities+=(--cap-add=CAP_BPF)

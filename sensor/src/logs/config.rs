@@ -1,4 +1,4 @@
-//! `logs:` in `sensor.yaml` and `standalone.yaml`: which logs are read besides those that are found.
+//! `logs:` in `sensor.yaml` and `netguard.yaml`: which logs are read besides those that are found.
 
 use super::{
     ListedProxy,

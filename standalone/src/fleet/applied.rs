@@ -50,7 +50,7 @@ impl Host {
             "`data_dir` cannot change while this host is in a fleet: it is {}",
             self.record.data_dir.display()
         );
-        let written = sources.read_choices()?;
+        let written = sources.read()?;
         let settings = typed(&sources.file, written.clone())?;
         let roles = self.roles().unwrap_or_default();
         let mut all = Vec::new();
@@ -115,11 +115,8 @@ impl Host {
     pub(super) fn changed_files(&self) -> anyhow::Result<Vec<PathBuf>> {
         let sources = &self.record.sources;
         if self.is_alone() {
-            return Ok(sources
-                .files()
-                .filter(|file| self.began_before(Role::Sensor, file))
-                .cloned()
-                .collect());
+            let has_changed = sources.file.exists() && self.began_before(Role::Sensor, &sources.file);
+            return Ok(has_changed.then(|| sources.file.clone()).into_iter().collect());
         }
         self.check_refusal()?;
         let has_changed = self.shares()?.into_iter().any(|(role, share)| self.applied(role) != Some(share));
@@ -181,8 +178,8 @@ impl Host {
         if self.has_units {
             rights::change_owner(&format!("root:{}", rights::user_of(role)), &staged)?;
         }
-        let is_public = role != Role::Relay
-            && sources.files().all(|file| file.metadata().is_ok_and(|found| found.mode() & 0o004 != 0));
+        let is_public =
+            role != Role::Relay && sources.file.metadata().ok().is_none_or(|found| found.mode() & 0o004 != 0);
         fs::set_permissions(&staged, fs::Permissions::from_mode(if is_public { 0o644 } else { 0o640 }))?;
         Ok(fs::rename(staged, file)?)
     }
@@ -207,7 +204,8 @@ impl Host {
     pub(super) fn file_with(&self, role: Role, key: &str) -> PathBuf {
         let own = Some(self.role_file(role)).filter(|_| !self.is_alone());
         let has_key = |file: &&PathBuf| settings_file::get(file, key).is_ok_and(|value| !value.is_null());
-        self.record.sources.files().chain(&own).find(has_key).unwrap_or(&self.record.sources.file).clone()
+        let file = &self.record.sources.file;
+        [file].into_iter().chain(&own).find(has_key).unwrap_or(file).clone()
     }
 
     /// Puts the settings into effect after a command has changed those of a role.

@@ -19,7 +19,7 @@ impl Host {
         let changed_at =
             |file: &PathBuf| file.metadata().ok().map(|found| (found.ctime(), found.ctime_nsec()));
         let file = self.refusal_file();
-        let is_current = self.record.sources.files().map(changed_at).max().flatten() < changed_at(&file);
+        let is_current = changed_at(&self.record.sources.file) < changed_at(&file);
         anyhow::ensure!(!is_current, fs::read_to_string(file)?);
         Ok(())
     }

@@ -45,10 +45,7 @@ impl Host {
         let chosen = foreground::sources_of(&invocation)?.load()?.data_dir;
         let data_dir = chosen.clone().unwrap_or_else(|| DATA_DIR.into());
         if !has_node(&data_dir) {
-            host.record = Record::new(
-                chosen.unwrap_or_else(|| host.home.clone()),
-                Sources::in_directory(&host.settings_dir),
-            );
+            host.record.data_dir = chosen.unwrap_or_else(|| host.home.clone());
             return Ok(host);
         }
         if let Some(first) = FirstHost::load(&data_dir)?.filter(|_| config.is_none()) {
@@ -125,7 +122,7 @@ impl Host {
     }
 
     /// Returns whether roles were enrolled one by one or by 0.4.0, and not given up for a life alone.
-    fn is_set_up_by_roles(&self) -> anyhow::Result<bool> {
+    pub(super) fn is_set_up_by_roles(&self) -> anyhow::Result<bool> {
         if self.has_units && has_node(Path::new(DATA_DIR)) {
             let role = Role::Responder;
             let is_in_use = systemctl(&["is-enabled", "netguard-responder"]).is_ok()

@@ -6,6 +6,7 @@ use super::{
     finding::HOME,
     first_host,
     host::{Host, Place},
+    old_settings,
     record::Record,
     service::{UNIT, systemctl},
     setup::{Setup, SetupOptions, supervise},
@@ -26,21 +27,22 @@ use std::path::Path;
 const IN_UNIT: &str = "NETGUARD_IN_UNIT";
 const SYSTEM: Place = Place { data_dir: None };
 
-/// These steps do nothing on a host that is alone.
+/// These steps start and stop nothing on a host that is alone.
 #[derive(Debug, Subcommand)]
 pub(crate) enum UnitStep {
     /// Check and apply the settings, and start the roles
     Start,
     /// Stop the roles, unless a restart would find a mistake in the settings
     Stop,
-    /// Leave the units as 0.4.0 had them, before that release is installed again
-    Downgrade,
+    /// Convert the settings files of earlier releases
+    Convert,
 }
 
 impl UnitStep {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
         match self {
             Self::Start => {
+                old_settings::convert()?;
                 let host = Host::settled(&SYSTEM, None, Caller::Service).await?;
                 if host.has_units && !host.is_alone() && !host.roles()?.is_empty() {
                     start(host).await?;
@@ -58,33 +60,10 @@ impl UnitStep {
                 }
             }
             Self::Stop => {}
-            Self::Downgrade => downgrade(&Host::find(&SYSTEM, None)?).await?,
+            Self::Convert => old_settings::convert()?,
         }
         Ok(())
     }
-}
-
-/// There, `netguard.service` runs all roles of a host that was alone, and would begin a second cluster on any other.
-async fn downgrade(host: &Host) -> anyhow::Result<()> {
-    remark!("Releases before 0.5.0 do not read {}.", host.record.sources.file.display());
-    if host.record.data_dir.join(first_host::FILE).exists() {
-        host.stop_roles().await?;
-        super::rights::unite(host)?;
-        return Record::delete(&host.home);
-    }
-    let roles = host.roles()?;
-    if host.record.data_dir == host.home {
-        // Without the record, the unit leaves the roles running.
-        Record::delete(&host.home)?;
-        roles
-            .iter()
-            .try_for_each(|role| systemctl(&["enable", "--quiet", &format!("netguard-{role}")]).map(drop))?;
-    } else {
-        remark!(
-            "They do not find the identity of this host either, so it is unprotected until it joins again."
-        );
-    }
-    systemctl(&["disable", "--quiet", "--now", UNIT]).map(drop)
 }
 
 async fn start(host: Host) -> anyhow::Result<Host> {

@@ -178,10 +178,6 @@ fn collect_settings(
         if !values.is_empty() {
             write!(meaning, " One of {}.", format_list(values.iter().map(|(value, _)| value))).unwrap();
         }
-        // `loadtest/tests/surface` reads this.
-        if let Some(former) = property.get("x-former-name").and_then(Value::as_str) {
-            write!(meaning, " Formerly `{former}`, which still works.").unwrap();
-        }
         let explanations = values.iter().filter(|(_, description)| !description.is_empty());
         let explanations =
             explanations.map(|(value, description)| format!(" `{value}`: {}", format_cell(description)));

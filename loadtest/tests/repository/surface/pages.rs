@@ -12,8 +12,6 @@ pub(super) fn read(root: &Path, surface: &mut Surface) {
     }
     let settings = crate::reference::configuration::render(None);
     add_settings(&settings, surface);
-    // The former name of that file is read with the same type.
-    add_settings(&settings.replace("## netguard.yaml", "## standalone.yaml"), surface);
     for row in table_rows(&page("detection.md")).filter(|row| row.header[0] == "kind") {
         surface.add(format!("kind {}", row.code(0)), "");
     }
@@ -147,24 +145,12 @@ fn add_commands(page: &str, surface: &mut Surface) {
 }
 
 fn add_settings(page: &str, surface: &mut Surface) {
-    // The current and the former name of the last renamed setting. Those inside of it follow.
-    let mut renamed: Option<(String, String)> = None;
     for row in table_rows(page).filter(|row| row.header[0] == "key") {
         let (file, key) = (row.heading.to_lowercase(), row.code(0));
-        let meaning = row.cells.last().unwrap();
-        if let Some((_, former)) = meaning.split_once("Formerly ") {
-            renamed = Some((key.clone(), code_spans(former)[0].clone()));
-        }
         let required = if row.cells[2] == "*required*" { ", required" } else { "" };
-        let former_key = renamed.as_ref().and_then(|(current, former)| {
-            let inner = key.strip_prefix(current.as_str())?;
-            (inner.is_empty() || inner.starts_with('.')).then(|| format!("{former}{inner}"))
-        });
-        for key in [Some(key.clone()), former_key].into_iter().flatten() {
-            surface.add(format!("{file} {key}"), format!("{}{required}", row.cells[1]));
-            for value in row.values() {
-                surface.add(format!("{file} {key}={value}"), "");
-            }
+        surface.add(format!("{file} {key}"), format!("{}{required}", row.cells[1]));
+        for value in row.values() {
+            surface.add(format!("{file} {key}={value}"), "");
         }
     }
 }
