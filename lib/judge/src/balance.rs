@@ -3,16 +3,14 @@
 //! Invariants: credit is limited, and a login settles only its own account and a few other tries, so that new tries reach
 //! every limit. Points are computed from the lines in the order of their times, whenever they have arrived.
 
-mod earlier_sensors;
 mod statement;
 
-pub(crate) use earlier_sensors::entries_of;
 pub(crate) use statement::Statement;
 
 use crate::compact_time::CompactTime;
 use netguard_core::{
     balance::{Class, Counts, EXPLAINED_TRIES, Entry, MAX_ACCOUNTS, NO_ACCOUNT, Tries},
-    decision::Ports,
+    decision::{Ports, Proof},
     evidence::EvidenceRecord,
     time::Timestamp,
 };
@@ -220,4 +218,13 @@ impl Balance {
         }
         open
     }
+}
+
+/// Iterates over the entries of a record. Failures need proof.
+pub(crate) fn entries_of(record: &EvidenceRecord) -> impl Iterator<Item = Entry> {
+    record
+        .entries
+        .iter()
+        .copied()
+        .filter(|entry| record.proof >= Proof::Handshake || !entry.class.is_failure())
 }

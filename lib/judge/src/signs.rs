@@ -4,7 +4,7 @@ use crate::{Arrival, Judge, MAX_WARNINGS, RecordContext, evaluate::measure_all, 
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
     kind::{Kind, KindSet},
-    sign::{AS_CLIENT, Mark, Sign, SignKind},
+    sign::{AS_CLIENT, Sign, SignKind},
     time::Timestamp,
 };
 use netguard_suspects::{Recording, Report, Suspects};
@@ -97,17 +97,16 @@ impl Judge {
             let first_at = case.at.saturating_sub(sign.last_at.since(sign.first_at));
             self.add_sign(host, Sign { first_at, last_at: case.at, ..sign.clone() }, case);
         }
-        let Some(mut sign) = sign_of_finding(record, case.at) else { return };
+        let Some(sign) = sign_of_finding(record, case.at) else { return };
         let is_listed = match sign.kind {
             _ if sign.peer.is_empty() => false,
-            // Sensors before 0.4.0 send no sign with it.
-            SignKind::Beacon => record.counters.get(Fact::Sign) == 0,
+            // The sensor sends its own indicator with it.
+            SignKind::Beacon => false,
             // Visitors cause the traffic of a server.
             SignKind::Anomaly => sign.peer == AS_CLIENT && self.reaches_threshold(host, sign.kind, case),
             kind => self.reaches_threshold(host, kind, case),
         };
         if is_listed {
-            sign.set(Mark::Patterned, sign.kind == SignKind::Beacon);
             self.add_sign(host, sign, case);
         }
     }

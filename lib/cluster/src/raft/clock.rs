@@ -13,7 +13,7 @@ use netguard_ledger::Ledger;
 use netguard_proto::peer::PingResponse;
 use std::{
     cmp::Ordering,
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicI64, Ordering::Relaxed},
@@ -95,8 +95,6 @@ struct ClockState {
     clock_set_at: u64,
     /// Wall clocks of other members, and when each was received by the steady clock.
     wall_clocks: BTreeMap<NodeId, (Micros, Micros)>,
-    /// Members that answer without their wall clock, as NetGuard 0.1.0 does.
-    without_clock: BTreeSet<NodeId>,
     agreed: Option<Agreement>,
     updated_at: Option<Micros>,
     leads_since: Option<Micros>,
@@ -176,9 +174,6 @@ impl ClusterClock {
         let mut state = self.state();
         if let Some(wall) = answer.wall_clock.and_then(|wall| Micros::try_from(wall).ok()) {
             state.wall_clocks.insert(node, (wall - then, steady));
-            state.without_clock.remove(&node);
-        } else {
-            state.without_clock.insert(node);
         }
         if let Some(time) = answer.cluster_time.and_then(|time| Micros::try_from(time).ok())
             && answer.leader == node
@@ -269,9 +264,7 @@ impl ClockState {
 
     /// Returns whether this node and those that have answered are a majority.
     fn has_heard_majority(&self, own: NodeId, voters: &[NodeId]) -> bool {
-        let is_heard = |node: &&NodeId| {
-            **node == own || self.wall_clocks.contains_key(node) || self.without_clock.contains(node)
-        };
+        let is_heard = |node: &&NodeId| **node == own || self.wall_clocks.contains_key(node);
         voters.iter().filter(is_heard).count() * 2 > voters.len()
     }
 
@@ -360,7 +353,6 @@ mod tests {
         assert_eq!(hours_ahead(None), None);
         let wall_clock = u64::try_from(clock::wall()).ok();
         assert_eq!(hours_ahead(Some(PingResponse { wall_clock, ..PingResponse::default() })), Some(0));
-        assert_eq!(hours_ahead(Some(PingResponse::default())), Some(8), "0.1.0 sends no clock");
     }
 
     #[test]

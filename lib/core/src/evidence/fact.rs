@@ -160,7 +160,7 @@ facts! {
     FirstFailedLogin = "first_failed_login",
     /// Withdraws one of these endpoints: the source has logged in there, or checks it regularly.
     ExcusedEndpoint = "excused_endpoint",
-    /// Connections without payload that prove no scan without the next fact. Sensors before 0.4.0 send neither.
+    /// Connections without payload that prove no scan without the next fact.
     UnrelatedHandshake = "unrelated_handshake",
     /// The touched endpoints of the record were found by a scan, so they prove its source.
     ScanHandshake = "scan_handshake",
@@ -171,8 +171,7 @@ facts! {
     KnownNeighbours = "known_neighbours",
     /// The source is a host of the fleet. Only coordinators add it to a record.
     Member = "member",
-    /// What sensors of 0.4.0 send in place of entries: the names in refused logins, the minutes with a refused SSH
-    /// login, probes of websites, and scripts that a website does not have.
+    /// Nothing judges these four. Spools of 0.4.0 hold them, and `logs explain` prints the last two names.
     StrangerName = "stranger_name",
     StrangerMinute = "stranger_minute",
     StrangerProbe = "stranger_probe",
@@ -183,7 +182,7 @@ facts! {
 UnknownLogin = "unknown_login",
 /// Its objects say when an attacked port last answered the source. Coordinators take them out before a record is judged.
 Answered = "answered",
-    /// The sensor reports what its hosts do as signs. Those before 0.4.0 do not.
+    /// The sensor reports what its hosts do as signs.
     Sign = "sign",
     /// Logins that followed a refusal.
     AcceptedLogin = "accepted_login",

@@ -57,7 +57,6 @@ impl LoginEvidence {
             record.proof = record.proof.max(Proof::Handshake);
         }
         if self.guess.is_some() {
-            // Judges take a guess without any entry for one of an earlier sensor.
             record.count_entry(Entry {
                 class: Class::Accounts,
                 port: service.port,

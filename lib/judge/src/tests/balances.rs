@@ -8,19 +8,12 @@ fn entry(class: Class, object: u32) -> impl FnOnce(&mut EvidenceRecord) {
 }
 
 #[test]
-fn a_name_costs_once_in_the_fleet_and_also_at_a_sensor_of_0_4_0() {
+fn a_name_costs_once_in_the_fleet() {
     let mut test = TestJudge::with_sensors(10);
     for number in 0..9 {
         assert_eq!(test.observe(&format!("host-{number}"), entry(Class::Name, 1 + number % 3), SCANNER), []);
     }
-    let found = [0, 7].map(|name| {
-        let earlier = |record: &mut EvidenceRecord| {
-            record.count_object(Fact::StrangerName, name);
-            record.add_attacked(Protocol::TCP, 22);
-            record.proof = Proof::Handshake;
-        };
-        test.observe("old", earlier, SCANNER).len()
-    });
+    let found = [1, 8].map(|name| test.observe("host-9", entry(Class::Name, name), SCANNER).len());
     assert_eq!(found, [0, 1]);
 }
 
