@@ -1,9 +1,5 @@
 //! The prices of failed tries. Sensors report each try by its class, and judges add up the balance of each source and service.
 
-use crate::{
-    decision::Proof,
-    evidence::{EvidenceRecord, Fact},
-};
 use serde::{Deserialize, Serialize};
 
 /// The points at which a service closes for a stranger, and for a user.
@@ -113,33 +109,6 @@ pub struct Entry {
     /// A digest of the account or the path. For [`Class::Accounts`], their number.
     pub object: u32,
     pub count: u16,
-}
-
-impl EvidenceRecord {
-    /// More failures than reach any limit.
-    pub const MAX_ENTRIES: usize = 128;
-
-    /// Adds what a sensor has seen of a proven source.
-    pub fn count_entry(&mut self, entry: Entry) {
-        if entry.class.is_failure() {
-            self.proof = self.proof.max(Proof::Handshake);
-        } else if entry.class != Class::Accounts {
-            self.counters.add(Fact::AcceptedLogin, entry.count.into());
-        }
-        self.add_entry(entry);
-    }
-
-    /// Adds an entry without its facts. Of too many, the last failures are dropped.
-    pub fn add_entry(&mut self, entry: Entry) {
-        let key = |entry: &Entry| (entry.class, entry.port, entry.object);
-        match self.entries.binary_search_by_key(&key(&entry), key) {
-            Ok(at) => self.entries[at].count = self.entries[at].count.saturating_add(entry.count),
-            Err(at) => {
-                self.entries.insert(at, entry);
-                self.entries.truncate(Self::MAX_ENTRIES);
-            }
-        }
-    }
 }
 
 /// Returns thousandths as points, with a tenth if they have one.

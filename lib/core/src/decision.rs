@@ -20,7 +20,7 @@ use crate::{
     kind::Kind,
     net::{Prefix, Protocol, ServicePort, service_name},
     signature::Flood,
-    subject::Service,
+    subject::{Service, Subject},
     time::Timestamp,
     trace::TraceParent,
 };
@@ -149,6 +149,16 @@ impl Target {
     #[must_use]
     pub fn is_whole_host(&self) -> bool {
         self.service().is_some_and(|service| service.protocol == Protocol::ANY)
+    }
+}
+
+impl From<&Target> for Subject {
+    fn from(target: &Target) -> Self {
+        match target {
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => Self::from(*prefix),
+            Target::Service(service) => Self::Service(*service),
+            Target::Flood(flood) => Self::Service(flood.service),
+        }
     }
 }
 

@@ -5,9 +5,12 @@
 
 mod access;
 mod blind_spots;
+mod error;
 mod groups;
+mod kind_settings;
 mod limits;
 mod look_alikes;
+mod mode;
 mod models;
 mod reference;
 mod rule;
@@ -20,12 +23,15 @@ mod table;
 
 pub use access::{AccessRule, MAX_ACCESS_RULES, PortRange, Risk, Unlocated};
 pub use blind_spots::blind_spots;
+pub use error::PolicyError;
 pub use groups::{GroupMembers, HostGroup, Labels};
+pub use kind_settings::KindSettings;
 pub use limits::Limits;
+pub use mode::Mode;
 pub use models::{Activation, FalseAlarms, ModelSettings, TrainingInterval};
 pub use reference::{detection_markdown, format_threshold, pack_markdown, policy_schema};
 pub use rule::{Rule, RuleTraits};
-pub use settings::{CanarySettings, KindSettings, Mode, Policy, PolicyError};
+pub use settings::{CanarySettings, Policy};
 pub use sites::{MAX_SITES, Site};
 pub use source::{Source, SourceRanges};
 pub use strictness::Strictness;
@@ -34,3 +40,6 @@ pub use table::{
     Family, KINDS, KindRow, Measure, SlowVariant, SubjectType, first_row, is_report_only_by_default,
     row_for_verb,
 };
+
+/// Most prefixes in one list.
+const MAX_PREFIXES: usize = 1_000;

@@ -9,6 +9,7 @@ mod bucket;
 mod held_matches;
 mod labels;
 mod pack;
+mod pack_error;
 mod pack_rule;
 mod set;
 
@@ -16,7 +17,8 @@ pub use bucket::BucketSettings;
 pub use bucket::describe_leak;
 pub use held_matches::HeldMatches;
 pub use labels::RuleLabels;
-pub use pack::{MAX_RULES, PackError, RulePack};
+pub use pack::{MAX_RULES, RulePack};
+pub use pack_error::PackError;
 pub use pack_rule::{PackRule, RuleSubject, is_technique};
 pub use set::RuleKey;
 pub use set::RuleSet;

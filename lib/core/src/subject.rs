@@ -6,10 +6,7 @@ mod text;
 pub use name::{BadSubjectName, MAX_SUBJECT_NAME, SubjectName};
 pub use text::{BadSubject, NoService};
 
-use crate::{
-    decision::Target,
-    net::{Prefix, Protocol},
-};
+use crate::net::{Prefix, Protocol};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
@@ -41,16 +38,6 @@ pub struct Service {
 impl From<Prefix> for Subject {
     fn from(prefix: Prefix) -> Self {
         if prefix.is_host() { Self::Source(prefix.address()) } else { Self::Network(prefix) }
-    }
-}
-
-impl From<&Target> for Subject {
-    fn from(target: &Target) -> Self {
-        match target {
-            Target::Source(prefix) | Target::SourceAt(_, prefix) => Self::from(*prefix),
-            Target::Service(service) => Self::Service(*service),
-            Target::Flood(flood) => Self::Service(flood.service),
-        }
     }
 }
 

@@ -1,6 +1,5 @@
 //! Summaries of log lines in evidence records.
 
-use super::EvidenceRecord;
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -55,34 +54,10 @@ impl LogSummary {
     }
 }
 
-impl EvidenceRecord {
-    /// Number of summaries of logs in a record: an attacker appears in few logs of one host.
-    pub const MAX_LOGS: usize = 8;
-
-    /// Adds lines of a log. Only the summaries whose names come first are kept, so that the order of arrival does
-    /// not matter.
-    pub fn add_log(&mut self, summary: LogSummary) {
-        let place =
-            self.logs.binary_search_by(|own| (&own.log, &own.rule).cmp(&(&summary.log, &summary.rule)));
-        match place {
-            Ok(at) => {
-                if let Some(own) = self.logs.get_mut(at) {
-                    own.merge(&summary);
-                }
-            }
-            Err(at) if at < Self::MAX_LOGS => {
-                self.logs.insert(at, summary);
-                self.logs.truncate(Self::MAX_LOGS);
-            }
-            Err(_) => {}
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::subject::Subject;
+    use crate::{evidence::EvidenceRecord, subject::Subject};
 
     #[test]
     fn summaries_merge_alike_in_any_order() {

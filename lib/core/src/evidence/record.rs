@@ -1,5 +1,7 @@
 //! The record in which a sensor reports its evidence, and how records are merged.
 
+mod lists;
+
 use super::{
     Distinct, Fact, FactCounters, LoadShare, LogSummary, PacketPattern, RuleMatches,
     shares::{MAX_STREAMS, add_pattern},

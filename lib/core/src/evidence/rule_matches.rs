@@ -1,6 +1,6 @@
 //! Matches of rules in evidence records.
 
-use super::{Distinct, EvidenceRecord};
+use super::Distinct;
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -82,62 +82,10 @@ impl RuleMatches {
     }
 }
 
-impl EvidenceRecord {
-    /// Number of entries about packs' rules in a record. A source that matches more of them has long reached some
-    /// thresholds.
-    pub const MAX_RULES: usize = 64;
-
-    /// Adds matches of a rule. Only the rules whose names come first are kept, so that the order of arrival does
-    /// not matter.
-    pub fn add_rule_matches(&mut self, matches: RuleMatches) {
-        let RuleMatches { rule, is_proven, count, values, cells } = matches;
-        if let Some(own) = self.matches_of(&rule, is_proven) {
-            own.count = own.count.saturating_add(count);
-            own.values.merge(&values);
-            cells.iter().for_each(|cell| own.add_cell(cell));
-        }
-    }
-
-    /// Counts one match of a rule, with the value that a rule about distinct values counts.
-    pub fn add_rule_match(&mut self, rule: &str, is_proven: bool, value: Option<u64>) {
-        if let Some(own) = self.matches_of(rule, is_proven) {
-            own.count = own.count.saturating_add(1);
-            value.into_iter().for_each(|value| own.values.insert(value));
-        }
-    }
-
-    /// As [`Self::add_rule_match`], with the time of the match, by which rules with a bucket count. All matches of
-    /// such a rule in a record must be added in this way.
-    pub fn add_rule_match_at(&mut self, rule: &str, is_proven: bool, value: Option<u64>, at: Timestamp) {
-        self.add_rule_match(rule, is_proven, value);
-        if let Some(own) = self.matches_of(rule, is_proven) {
-            own.add_cell(&MatchCell { second: at.as_secs(), count: 1, values: value.into_iter().collect() });
-        }
-    }
-
-    /// Returns the time of the first match with a rule, as far as the sender said it.
-    pub fn first_match(&self) -> Option<Timestamp> {
-        let seconds = self.rules.iter().filter_map(|matches| matches.cells.first());
-        seconds.map(|cell| Timestamp::from_secs(cell.second)).min()
-    }
-
-    /// Returns the entry of a rule, which is created if needed. `None` if the record is full.
-    fn matches_of(&mut self, rule: &str, is_proven: bool) -> Option<&mut RuleMatches> {
-        let place = self.rules.binary_search_by(|own| (&*own.rule, own.is_proven).cmp(&(rule, is_proven)));
-        let at = place.unwrap_or_else(|at| at);
-        if place.is_err() && at < Self::MAX_RULES {
-            let (rule, values, cells) = (rule.into(), Distinct::default(), Vec::new());
-            self.rules.insert(at, RuleMatches { rule, is_proven, count: 0, values, cells });
-            self.rules.truncate(Self::MAX_RULES);
-        }
-        self.rules.get_mut(at)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::subject::Subject;
+    use crate::{evidence::EvidenceRecord, subject::Subject};
 
     #[test]
     fn records_with_many_rules_merge_alike_in_any_order() {

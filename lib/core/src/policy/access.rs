@@ -1,6 +1,6 @@
 //! Standing rules about who may reach ports and websites.
 
-use super::{Mode, Policy, PolicyError, Source, groups::MAX_PREFIXES, sites::is_site_pattern};
+use super::{MAX_PREFIXES, Mode, PolicyError, Source, sites::is_site_pattern};
 use crate::identity::is_name;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
@@ -95,7 +95,8 @@ impl AccessRule {
         self.closed_ports().iter().any(|it| it.is_udp == is_udp && (it.first..=it.last).contains(&port))
     }
 
-    pub(super) fn validate(&self, name: &str, policy: &Policy) -> Result<(), PolicyError> {
+    /// Checks the rule. `is_group` says which names of host groups exist.
+    pub(super) fn validate(&self, name: &str, is_group: impl Fn(&str) -> bool) -> Result<(), PolicyError> {
         let verbs = [&self.only, &self.deny, &self.challenge].iter().filter(|it| !it.is_empty()).count();
         let stops_renewals = (self.closes(false, 80) || self.closes(false, 443))
             && (!self.only.is_empty() || self.deny.iter().any(Source::is_location));
@@ -123,7 +124,7 @@ impl AccessRule {
                 self.sites.iter().all(|it| is_site_pattern(it)),
                 "host names such as example.org or '*.example.org'",
             ),
-            (".group", self.group.iter().all(|it| policy.groups.contains_key(it)), "a name from `groups`"),
+            (".group", self.group.iter().all(|it| is_group(it)), "a name from `groups`"),
             (
                 "",
                 self.mode != Mode::Enforce || !stops_renewals || self.accept.contains(&Risk::Certificates),

@@ -1,6 +1,6 @@
 //! Groups of hosts with their own settings.
 
-use super::{KindSettings, Limits, Mode, PolicyError, settings::validate_kinds};
+use super::{KindSettings, Limits, MAX_PREFIXES, Mode, PolicyError, kind_settings::validate_kinds};
 use crate::{identity::is_name, net::Prefix};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -65,9 +65,6 @@ impl TryFrom<String> for HostPrefix {
 fn prefixes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Prefix>, D::Error> {
     Ok(Vec::<HostPrefix>::deserialize(deserializer)?.into_iter().map(|it| it.0).collect())
 }
-
-/// Most prefixes in one list.
-pub(super) const MAX_PREFIXES: usize = 1_000;
 
 impl HostGroup {
     #[must_use]

@@ -1,14 +1,8 @@
 //! Limits of the traffic that hosts may receive.
 
-use super::{HostGroup, KindRow, Measure, Mode, Policy, PolicyError, Rule};
-use crate::{
-    decision::{Proof, Verb},
-    evidence::Fact,
-    kind::Kind,
-};
+use super::PolicyError;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
 
 /// The most traffic that each host of a group may receive, on average over ten seconds and from all sources
 /// together. Traffic above a limit is an `anomaly`, and the service that gets most of it is shielded. A limit
@@ -26,44 +20,15 @@ pub struct Limits {
     pub new_flows: Option<u64>,
 }
 
-const WINDOW_SECONDS: u64 = 10;
 /// Highest value of any limit.
 const HIGHEST: u64 = 100_000_000;
 /// Kilobytes in a megabit.
 const KILOBYTES_PER_MEGABIT: u64 = 125;
 
-const fn limit_row(fact: Fact, about: &'static str) -> KindRow {
-    KindRow {
-        kind: Kind::Anomaly,
-        measure: Measure::FactCount(fact),
-        threshold: u64::MAX,
-        window_seconds: WINDOW_SECONDS,
-        slow: None,
-        weight: 80,
-        confidence: 90,
-        spoofable: true,
-        verb_proven: Verb::Shield,
-        verb_unproven: Some(Verb::Shield),
-        proof: Proof::None,
-        ttl_seconds: Some(600),
-        // An operator who sets a limit wants it enforced.
-        report_only_by_default: false,
-        technique: "T1498",
-        description: about,
-    }
-}
-
-pub(super) static ROWS: [KindRow; 4] = [
-    limit_row(Fact::LoadPacket, "Packets a second beyond the limit of the host's group."),
-    limit_row(Fact::LoadKilobyte, "Megabits a second beyond the limit of the host's group."),
-    limit_row(Fact::LoadSyn, "SYNs a second beyond the limit of the host's group."),
-    limit_row(Fact::LoadFlow, "New flows a second beyond the limit of the host's group."),
-];
-
 impl Limits {
     /// Returns for each limit its name, its value, the number of counted units in a value of one, and its
     /// lowest value.
-    fn with_units(&self) -> [(&'static str, Option<u64>, u64, u64); 4] {
+    pub(super) fn with_units(&self) -> [(&'static str, Option<u64>, u64, u64); 4] {
         [
             ("pps", self.pps, 1, 1_000),
             ("mbps", self.mbps, KILOBYTES_PER_MEGABIT, 10),
@@ -89,39 +54,10 @@ impl Limits {
     }
 }
 
-impl Policy {
-    /// Returns the rules for the limits that are set for a group's hosts.
-    pub(super) fn limits<'a>(&'a self, group: Option<&'a HostGroup>) -> impl Iterator<Item = Rule> + 'a {
-        let mode = group.map_or(Mode::Off, |group| {
-            let of_kind = group.kinds.get(Kind::Anomaly.name()).and_then(|settings| settings.mode);
-            let of_group = group.mode.unwrap_or(Mode::Enforce).min(of_kind.unwrap_or(Mode::Enforce));
-            self.mode_of(Kind::Anomaly, Verb::Shield).min(of_group)
-        });
-        let limits = group.map(|group| group.limits.with_units()).into_iter().flatten();
-        limits.zip(&ROWS).filter_map(move |((_, limit, unit, _), row)| {
-            // The second in which the window begins is counted in full, so a window has up to one more.
-            let threshold = limit?.saturating_mul(unit * (WINDOW_SECONDS + 1));
-            (mode > Mode::Off).then_some(Rule {
-                has_fixed_ttl: false,
-                row: row.into(),
-                mode,
-                threshold,
-                window: Duration::from_secs(WINDOW_SECONDS),
-                slow: None,
-                bucket: None,
-                weight: row.weight,
-                half_life: Duration::from_secs(u64::from(self.half_life_seconds.max(1))),
-                max_verb: Verb::Shield,
-                ttl: Duration::from_secs(row.ttl_seconds.unwrap_or(1)).min(self.max_ttl()),
-            })
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::policy::KindSettings;
+    use crate::policy::{HostGroup, KindSettings, Mode, Policy};
 
     #[test]
     fn limits_of_a_group_apply_to_its_hosts_only() {

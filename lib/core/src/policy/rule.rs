@@ -1,6 +1,6 @@
 //! A detection with the operator's settings applied.
 
-use super::{HostGroup, KINDS, KindRow, KindSettings, Measure, Mode, Policy};
+use super::{HostGroup, KINDS, KindRow, KindSettings, Measure, Mode, Policy, table::limits};
 use crate::{decision::Verb, kind::Kind, logs::LeakyBucket};
 use std::time::Duration;
 
@@ -117,6 +117,33 @@ impl Policy {
             max_verb: settings.verb.unwrap_or(Verb::Block),
             ttl: ttl.min(self.max_ttl()),
             has_fixed_ttl: settings.ttl_seconds.is_some(),
+        })
+    }
+
+    /// Returns the rules for the limits that are set for a group's hosts.
+    pub(super) fn limits<'a>(&'a self, group: Option<&'a HostGroup>) -> impl Iterator<Item = Rule> + 'a {
+        let mode = group.map_or(Mode::Off, |group| {
+            let of_kind = group.kinds.get(Kind::Anomaly.name()).and_then(|settings| settings.mode);
+            let of_group = group.mode.unwrap_or(Mode::Enforce).min(of_kind.unwrap_or(Mode::Enforce));
+            self.mode_of(Kind::Anomaly, Verb::Shield).min(of_group)
+        });
+        let values = group.map(|group| group.limits.with_units()).into_iter().flatten();
+        values.zip(&limits::ROWS).filter_map(move |((_, limit, unit, _), row)| {
+            // The second in which the window begins is counted in full, so a window has up to one more.
+            let threshold = limit?.saturating_mul(unit * (row.window_seconds + 1));
+            (mode > Mode::Off).then_some(Rule {
+                has_fixed_ttl: false,
+                row: row.into(),
+                mode,
+                threshold,
+                window: Duration::from_secs(row.window_seconds),
+                slow: None,
+                bucket: None,
+                weight: row.weight,
+                half_life: Duration::from_secs(u64::from(self.half_life_seconds.max(1))),
+                max_verb: Verb::Shield,
+                ttl: Duration::from_secs(row.ttl_seconds.unwrap_or(1)).min(self.max_ttl()),
+            })
         })
     }
 

@@ -1,8 +1,8 @@
 //! The policy as operators write it.
 
 use super::{
-    AccessRule, HostGroup, MAX_ACCESS_RULES, MAX_SITES, ModelSettings, Site, Source, SourceRanges,
-    Strictness, Suppression, Trusted, groups::MAX_PREFIXES,
+    AccessRule, HostGroup, KindSettings, MAX_ACCESS_RULES, MAX_PREFIXES, MAX_SITES, Mode, ModelSettings,
+    PolicyError, Site, Source, SourceRanges, Strictness, Suppression, Trusted, kind_settings::validate_kinds,
 };
 use crate::{decision::Verb, kind::Kind, net::Prefix};
 use schemars::JsonSchema;
@@ -11,33 +11,6 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
-
-/// How far automatic decisions go. Decisions of admins are always enforced.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Mode {
-    /// Evidence is not evaluated.
-    Off,
-    /// Evidence is scored, explained and reported as warnings, but leads to no decisions.
-    Observe,
-    /// Decisions are recorded and shown but not enforced, so that a new installation locks nobody out.
-    #[default]
-    Simulate,
-    /// Decisions are enforced.
-    Enforce,
-}
-
-impl Mode {
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Off => "off",
-            Self::Observe => "observe",
-            Self::Simulate => "simulate",
-            Self::Enforce => "enforce",
-        }
-    }
-}
 
 /// Most steps of the ladder of TTLs.
 const MAX_LADDER: usize = 16;
@@ -200,30 +173,6 @@ impl Default for CanarySettings {
     }
 }
 
-/// Settings of one kind. Values that are not set are those of the table.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct KindSettings {
-    /// How far decisions of this kind go. Overrides the policy's mode.
-    pub mode: Option<Mode>,
-    /// Threshold, in the unit that the kind counts. The kind's other thresholds change by the same factor.
-    pub threshold: Option<u64>,
-    /// Window of the threshold, in seconds. The kind's other windows, including the slow ones, change by the
-    /// same factor, up to a day.
-    pub window_seconds: Option<u64>,
-    /// Points at the threshold, 0 to 100.
-    pub weight: Option<u32>,
-    /// Half-life of the kind's points after the end of the window, in seconds.
-    pub half_life_seconds: Option<u32>,
-    /// The most severe verb to which the kind may lead. It cannot be more severe than that of the table.
-    pub verb: Option<Verb>,
-    /// How long decisions of this kind last, in seconds. Replaces the ladder.
-    pub ttl_seconds: Option<u64>,
-    /// How long they last at least, in seconds. Longer steps of the ladder still apply. `ttl_seconds` takes precedence.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub min_ttl_seconds: Option<u64>,
-}
-
 impl Default for Policy {
     fn default() -> Self {
         Self {
@@ -351,7 +300,9 @@ impl Policy {
         if self.sites.len() > MAX_SITES {
             return bad("sites", "at most 256");
         }
-        self.access.iter().try_for_each(|(name, rule)| rule.validate(name, self))?;
+        self.access
+            .iter()
+            .try_for_each(|(name, rule)| rule.validate(name, |group| self.groups.contains_key(group)))?;
         self.sites.iter().try_for_each(|(name, site)| site.validate(name))?;
         if self.suppressions.len() > MAX_SUPPRESSIONS {
             return bad("suppressions", "at most 1000");
@@ -426,67 +377,6 @@ impl Policy {
     }
 }
 
-/// Checks the settings of all kinds. `within` is the path of the setting that contains them, `max_ttl` is in
-/// seconds, and `is_kind` says which names are allowed.
-///
-/// Errors: [`PolicyError`] names the setting and its allowed values.
-pub(super) fn validate_kinds(
-    within: &str,
-    kinds: &BTreeMap<String, KindSettings>,
-    max_ttl: u64,
-    is_kind: &dyn Fn(&str) -> bool,
-) -> Result<(), PolicyError> {
-    for (name, settings) in kinds {
-        if !is_kind(name) {
-            return Err(PolicyError::new(
-                format!("{within}.{name}"),
-                "a name from docs/reference/detection.md",
-            ));
-        }
-        let row = Kind::built_in(name).and_then(super::first_row);
-        let severest = row.map_or(Verb::Block, |row| row.verb_proven);
-        let bounds = [
-            (
-                "threshold",
-                settings.threshold.is_none_or(|v| (1..=1_000_000_000).contains(&v)),
-                "1 to 1000000000",
-            ),
-            (
-                "window_seconds",
-                settings.window_seconds.is_none_or(|v| (1..=86_400).contains(&v)),
-                "1 to 86400",
-            ),
-            ("weight", settings.weight.is_none_or(|v| v <= 100), "0 to 100"),
-            (
-                "half_life_seconds",
-                settings.half_life_seconds.is_none_or(|v| (1..=86_400).contains(&v)),
-                "1 to 86400",
-            ),
-            (
-                "verb",
-                settings.verb.is_none_or(|verb| {
-                    verb <= severest && (verb == Verb::Shield) == (severest == Verb::Shield)
-                }),
-                "a milder verb than the kind's own in docs/reference/detection.md",
-            ),
-            (
-                "min_ttl_seconds",
-                settings.min_ttl_seconds.is_none_or(|v| (1..=max_ttl).contains(&v)),
-                "1 to max_ttl_seconds",
-            ),
-            (
-                "ttl_seconds",
-                settings.ttl_seconds.is_none_or(|v| (1..=max_ttl).contains(&v)),
-                "1 to max_ttl_seconds",
-            ),
-        ];
-        if let Some((field, _, takes)) = bounds.into_iter().find(|(_, fits, _)| !fits) {
-            return Err(PolicyError::new(format!("{within}.{name}.{field}"), takes));
-        }
-    }
-    Ok(())
-}
-
 impl CanarySettings {
     fn validate(&self) -> Result<(), PolicyError> {
         let of = |setting: &str, fits: bool, takes: &'static str| {
@@ -509,26 +399,5 @@ impl CanarySettings {
     #[must_use]
     pub fn is_wide(&self, prefix: &Prefix) -> bool {
         prefix.prefix_len() < if prefix.is_ipv4() { self.ipv4_prefix } else { self.ipv6_prefix }
-    }
-}
-
-/// A policy setting whose value is not allowed. The ledger stores this text, and all replicas must store the
-/// same: do not change it.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("policy: {setting} takes {takes}")]
-pub struct PolicyError {
-    pub setting: String,
-    pub takes: &'static str,
-}
-
-impl PolicyError {
-    /// Refuses the first field that is not valid. Each check has the field, whether it is, and what it takes.
-    pub(super) fn of_first(within: &str, checks: &[(&str, bool, &'static str)]) -> Result<(), Self> {
-        let failed = checks.iter().find(|(_, is_valid, _)| !is_valid);
-        failed.map_or(Ok(()), |(field, _, takes)| Err(Self::new(format!("{within}{field}"), takes)))
-    }
-
-    pub(super) fn new(setting: String, takes: &'static str) -> Self {
-        Self { setting, takes }
     }
 }

@@ -1,6 +1,6 @@
 //! Sources and evidence that are exempt from detection.
 
-use super::{PolicyError, Source, groups::MAX_PREFIXES};
+use super::{MAX_PREFIXES, PolicyError, Source};
 use crate::{
     kind::{Kind, KindSet},
     net::Prefix,

@@ -4,6 +4,7 @@ mod access;
 mod deception;
 mod family;
 mod floods;
+pub(super) mod limits;
 mod own_hosts;
 mod recon;
 mod standing;
@@ -343,5 +344,5 @@ pub fn is_report_only_by_default(kind: Kind, verb: Verb) -> bool {
 pub fn row_for_verb(kind: Kind, verb: Verb) -> Option<&'static KindRow> {
     let leads =
         |row: &&KindRow| row.kind == kind && (row.verb_proven == Verb::Shield) == (verb == Verb::Shield);
-    KINDS.iter().chain(&super::limits::ROWS).find(leads).or_else(|| first_row(kind))
+    KINDS.iter().chain(&limits::ROWS).find(leads).or_else(|| first_row(kind))
 }

@@ -1,6 +1,6 @@
 //! Packs of rules.
 
-use super::PackRule;
+use super::{PackError, PackRule};
 use crate::kind::RuleId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -68,25 +68,6 @@ impl RulePack {
     /// Iterates over the rules, sorted by name.
     pub fn rules(&self) -> impl Iterator<Item = (RuleId, &PackRule)> {
         self.rules.iter().map(|(id, rule)| (*id, rule))
-    }
-}
-
-/// A setting of a pack whose value is not allowed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{setting} takes {takes}")]
-pub struct PackError {
-    setting: String,
-    takes: &'static str,
-}
-
-impl PackError {
-    fn new(setting: &str, takes: &'static str) -> Self {
-        Self { setting: setting.to_owned(), takes }
-    }
-
-    pub(super) fn in_rule(id: &str, setting: &str, takes: &'static str) -> Self {
-        let id: String = id.chars().take(64).collect();
-        Self { setting: format!("rule {id:?}: {setting}"), takes }
     }
 }
 
