@@ -1,14 +1,14 @@
 //! Puts our programs first at an interface, and finds and removes those of any NetGuard process.
 
-use crate::{Direction, LOOPBACK, classifier::Chain, maps::io_error, netlink, tcx};
+use crate::{
+    DIRECTIONS, Direction,
+    classifier::Chain,
+    maps::io_error,
+    marks::{MARKS, marked},
+    netlink, tcx,
+};
 use aya::programs::{ProgramFd, SchedClassifier};
 use std::{io, os::fd::AsFd as _};
-
-pub(crate) const DIRECTIONS: [Direction; 2] = [Direction::Ingress, Direction::Egress];
-
-/// Without `CAP_SYS_ADMIN`, tcx shows only the ids of programs. So each of ours is also a named filter in this chain, which
-/// no packet passes. Unlike a file, such a mark is seen from every container, and ends with the kernel.
-const MARKS: Chain = Chain { interface: LOOPBACK, direction: Direction::Ingress, number: 0x6e67 };
 
 /// Where a filter is among the programs of an interface, from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,10 +71,6 @@ impl Program {
         let kept = usize::from(!uses_tcx);
         chain.ours()?.iter().skip(kept).try_for_each(|filter| chain.remove(filter))
     }
-}
-
-pub(crate) fn marked() -> io::Result<Vec<u32>> {
-    Ok(MARKS.ours()?.iter().filter_map(|mark| mark.program).collect())
 }
 
 fn ours_in_tcx(interface: u32, direction: Direction, marked: &[u32]) -> io::Result<Vec<u32>> {

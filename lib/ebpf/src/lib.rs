@@ -11,6 +11,7 @@ mod callers;
 mod classifier;
 mod filter;
 mod maps;
+mod marks;
 mod netlink;
 mod prefilter;
 mod sources;
@@ -33,3 +34,5 @@ enum Direction {
     Ingress,
     Egress,
 }
+
+const DIRECTIONS: [Direction; 2] = [Direction::Ingress, Direction::Egress];

@@ -3,11 +3,7 @@
 //! `lo` has an alternative name with the id of each program. Unlike a file, it cannot be lost with a pod's directory or to a
 //! full disk.
 
-use crate::{
-    LOOPBACK,
-    attachment::{DIRECTIONS, marked},
-    netlink, tcx,
-};
+use crate::{DIRECTIONS, LOOPBACK, marks::marked, netlink, tcx};
 use std::{collections::BTreeSet, io};
 
 /// The id of a program follows this in a name of `lo`.
