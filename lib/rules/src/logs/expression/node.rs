@@ -5,9 +5,9 @@ use super::{
     operator::{compute, is_test, test},
     scope::Scope,
     search::{FileSearch, Lookup},
-    structure::{self, Map, Structure},
+    structure,
     tree::{Closure, Operator},
-    value::{Failure, List, Outcome, Value},
+    value::{Failure, List, Map, Outcome, Structure, Value},
 };
 use crate::logs::{
     Alert, DataFile, Event,

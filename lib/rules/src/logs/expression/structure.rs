@@ -1,75 +1,15 @@
 //! The fields and methods of `evt` and `queue`, under the names of `CrowdSec`.
 
-use super::value::{Failure, List, Outcome, Value};
+use super::value::{Failure, List, Map, Outcome, Structure, Value};
 use crate::logs::{
-    Alert, Event,
-    event::{Part, Section, digest},
+    Event,
+    event::{Part, Section},
 };
 use netguard_core::time::{Timestamp, eve_time};
-use std::{borrow::Cow, collections::BTreeMap};
 
 const SECONDS_PER_DAY: u64 = 86_400;
 /// The days of a week, beginning with that of the Unix epoch.
 const WEEKDAYS: [&str; 7] = ["Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday"];
-
-/// A map with texts as keys.
-#[derive(Debug, Clone)]
-pub(in crate::logs) enum Map<'a> {
-    Section(&'a Event, Section),
-    Unmarshaled(&'a Event),
-    Json(&'a serde_json::Map<String, serde_json::Value>),
-    Pairs(&'a BTreeMap<String, String>),
-    Literal(Vec<(Cow<'a, str>, Value<'a>)>),
-}
-
-impl<'a> Map<'a> {
-    /// Returns an entry. If it is missing, returns an empty text if all entries are texts, and nil otherwise.
-    pub(super) fn get(&self, name: &str) -> Value<'a> {
-        match self {
-            Self::Section(event, section) => {
-                Value::from(event.get(*section, digest(name)).unwrap_or_default())
-            }
-            Self::Unmarshaled(event) => event.unmarshaled(name).map_or(Value::Nil, Value::from),
-            Self::Json(entries) => entries.get(name).map_or(Value::Nil, Value::from),
-            Self::Pairs(pairs) => Value::from(pairs.get(name).map_or("", String::as_str)),
-            Self::Literal(entries) => {
-                let entry = entries.iter().rev().find(|(key, _)| key == name);
-                entry.map_or(Value::Nil, |(_, value)| value.clone())
-            }
-        }
-    }
-
-    pub(super) fn has(&self, name: &str) -> bool {
-        match self {
-            Self::Section(event, section) => event.get(*section, digest(name)).is_some(),
-            Self::Unmarshaled(event) => event.unmarshaled(name).is_some(),
-            Self::Json(entries) => entries.contains_key(name),
-            Self::Pairs(pairs) => pairs.contains_key(name),
-            Self::Literal(entries) => entries.iter().any(|(key, _)| key == name),
-        }
-    }
-
-    pub(super) fn len(&self) -> usize {
-        match self {
-            Self::Section(event, section) => event.fields(*section).count(),
-            Self::Unmarshaled(_) => 0,
-            Self::Json(entries) => entries.len(),
-            Self::Pairs(pairs) => pairs.len(),
-            Self::Literal(entries) => entries.len(),
-        }
-    }
-}
-
-/// A value with a fixed set of fields.
-#[derive(Debug, Clone, Copy)]
-pub(in crate::logs) enum Structure<'a> {
-    Event(&'a Event),
-    Line(&'a Event),
-    Overflow(&'a Event),
-    Alert(&'a Alert),
-    Source(&'a Alert),
-    Queue(&'a [Event]),
-}
 
 /// All fields below `evt` and `queue`, without the entries of maps.
 pub(super) const PATHS: &[&str] = &[
@@ -98,6 +38,30 @@ pub(super) const PATHS: &[&str] = &[
     "evt.Overflow.Alert.Source.Range",
     "queue.Queue",
 ];
+
+impl<'a> Value<'a> {
+    /// Returns a field of a structure, or an entry of a map or list. Negative indices count from the end.
+    pub(super) fn at(&self, index: &Value<'_>) -> Outcome<'a> {
+        match (self, index) {
+            (_, Value::Text(name)) => self.member(name),
+            (Self::List(list), Value::Int(index)) => {
+                list.position(*index).and_then(|index| list.get(index)).ok_or(Failure::Missing)
+            }
+            (Self::Nil, _) => Err(Failure::Missing),
+            _ => Err(Failure::Type),
+        }
+    }
+
+    /// Returns a field of a structure, or an entry of a map.
+    pub(super) fn member(&self, name: &str) -> Outcome<'a> {
+        match self {
+            Self::Map(map) => Ok(map.get(name)),
+            Self::Structure(structure) => structure.get(name).ok_or(Failure::Missing),
+            Self::Nil => Err(Failure::Missing),
+            _ => Err(Failure::Type),
+        }
+    }
+}
 
 impl<'a> Structure<'a> {
     /// Returns a field, or `None` if there is none of that name.

@@ -1,9 +1,11 @@
 //! Values of expressions. They borrow from the event, from data files and from the expression.
 
-use super::structure::{Map, Structure};
-use crate::logs::{Event, event::Unmarshaled};
+use crate::logs::{
+    Alert, Event,
+    event::{Section, Unmarshaled, digest},
+};
 use netguard_core::time::{Timestamp, eve_time};
-use std::{borrow::Cow, cmp::Ordering, sync::Arc};
+use std::{borrow::Cow, cmp::Ordering, collections::BTreeMap, sync::Arc};
 
 /// Why an expression has no value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -45,6 +47,27 @@ pub(in crate::logs) enum List<'a> {
     Lines(&'a [Arc<str>]),
     Json(&'a [serde_json::Value]),
     Events(&'a [Event]),
+}
+
+/// A map with texts as keys.
+#[derive(Debug, Clone)]
+pub(in crate::logs) enum Map<'a> {
+    Section(&'a Event, Section),
+    Unmarshaled(&'a Event),
+    Json(&'a serde_json::Map<String, serde_json::Value>),
+    Pairs(&'a BTreeMap<String, String>),
+    Literal(Vec<(Cow<'a, str>, Value<'a>)>),
+}
+
+/// A value with a fixed set of fields.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::logs) enum Structure<'a> {
+    Event(&'a Event),
+    Line(&'a Event),
+    Overflow(&'a Event),
+    Alert(&'a Alert),
+    Source(&'a Alert),
+    Queue(&'a [Event]),
 }
 
 impl<'a> From<&'a str> for Value<'a> {
@@ -197,28 +220,6 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// Returns a field of a structure, or an entry of a map or list. Negative indices count from the end.
-    pub(super) fn at(&self, index: &Value<'_>) -> Outcome<'a> {
-        match (self, index) {
-            (_, Value::Text(name)) => self.member(name),
-            (Self::List(list), Value::Int(index)) => {
-                list.position(*index).and_then(|index| list.get(index)).ok_or(Failure::Missing)
-            }
-            (Self::Nil, _) => Err(Failure::Missing),
-            _ => Err(Failure::Type),
-        }
-    }
-
-    /// Returns a field of a structure, or an entry of a map.
-    pub(super) fn member(&self, name: &str) -> Outcome<'a> {
-        match self {
-            Self::Map(map) => Ok(map.get(name)),
-            Self::Structure(structure) => structure.get(name).ok_or(Failure::Missing),
-            Self::Nil => Err(Failure::Missing),
-            _ => Err(Failure::Type),
-        }
-    }
-
     /// Returns a part of a list or text. The end is exclusive. Without one, the part extends to the last entry.
     pub(super) fn slice(self, from: i64, to: Option<i64>) -> Outcome<'a> {
         match self {
@@ -273,7 +274,7 @@ impl<'a> List<'a> {
     }
 
     /// Returns the position for an index. Negative indices count from the end.
-    fn position(&self, index: i64) -> Option<usize> {
+    pub(super) fn position(&self, index: i64) -> Option<usize> {
         match usize::try_from(index) {
             Ok(index) => Some(index),
             Err(_) => self.len().checked_sub(usize::try_from(index.unsigned_abs()).ok()?),
@@ -286,6 +287,44 @@ impl<'a> List<'a> {
             Self::Lines(lines) => Self::Lines(lines.get(from..to).unwrap_or_default()),
             Self::Json(values) => Self::Json(values.get(from..to).unwrap_or_default()),
             Self::Events(events) => Self::Events(events.get(from..to).unwrap_or_default()),
+        }
+    }
+}
+
+impl<'a> Map<'a> {
+    /// Returns an entry. If it is missing, returns an empty text if all entries are texts, and nil otherwise.
+    pub(super) fn get(&self, name: &str) -> Value<'a> {
+        match self {
+            Self::Section(event, section) => {
+                Value::from(event.get(*section, digest(name)).unwrap_or_default())
+            }
+            Self::Unmarshaled(event) => event.unmarshaled(name).map_or(Value::Nil, Value::from),
+            Self::Json(entries) => entries.get(name).map_or(Value::Nil, Value::from),
+            Self::Pairs(pairs) => Value::from(pairs.get(name).map_or("", String::as_str)),
+            Self::Literal(entries) => {
+                let entry = entries.iter().rev().find(|(key, _)| key == name);
+                entry.map_or(Value::Nil, |(_, value)| value.clone())
+            }
+        }
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        match self {
+            Self::Section(event, section) => event.get(*section, digest(name)).is_some(),
+            Self::Unmarshaled(event) => event.unmarshaled(name).is_some(),
+            Self::Json(entries) => entries.contains_key(name),
+            Self::Pairs(pairs) => pairs.contains_key(name),
+            Self::Literal(entries) => entries.iter().any(|(key, _)| key == name),
+        }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        match self {
+            Self::Section(event, section) => event.fields(*section).count(),
+            Self::Unmarshaled(_) => 0,
+            Self::Json(entries) => entries.len(),
+            Self::Pairs(pairs) => pairs.len(),
+            Self::Literal(entries) => entries.len(),
         }
     }
 }

@@ -1,10 +1,8 @@
 //! The YAML form of a jail.
 
 use super::{Jail, JailLogs};
-use crate::logs::{ItemError, scenario::ScenarioEntry};
-use netguard_core::decision::Ports;
+use crate::logs::ItemError;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 /// A jail with its filter. The options have the names and the meaning of fail2ban's.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -37,30 +35,5 @@ impl JailEntry {
         let jail = Jail::compile(self)?;
         let is_in_prefix = jail.prefix.iter().any(|prefix| prefix.has_address());
         Ok(jail.failures.iter().map(|failure| is_in_prefix || failure.has_address()).collect())
-    }
-
-    /// Returns the scenario that counts its matches.
-    pub(in crate::logs) fn into_scenario(self) -> Result<ScenarioEntry, ItemError> {
-        if self.maxretry == 0 || self.findtime_seconds == 0 {
-            return Err(ItemError::new("maxretry", "maxretry and findtime_seconds are at least 1"));
-        }
-        let counting = json!({
-            "type": if self.maxretry > 1 { "leaky" } else { "trigger" },
-            "name": Self::RULE,
-            "description": format!("A source exceeds the limit of the jail {}.", self.jail),
-            "filter": "true",
-            "groupby": "evt.Meta.source_ip",
-            "capacity": self.maxretry - 1,
-            "leakspeed": format!("{}ms", self.findtime_seconds.saturating_mul(1_000).div_ceil(self.maxretry)),
-            "labels": { "remediation": true },
-        });
-        let mut scenario: ScenarioEntry = serde_json::from_value(counting)
-            .map_err(|_| ItemError::new("maxretry", "maxretry or findtime_seconds is too large"))?;
-        let ports = self.ports.iter().map(|name| name.parse().ok().filter(|ports| *ports != Ports::Outgoing));
-        scenario.ports = ports
-            .collect::<Option<_>>()
-            .ok_or_else(|| ItemError::new("ports", "ports are web, mail, ssh, or numbers"))?;
-        scenario.jail = Some(self);
-        Ok(scenario)
     }
 }

@@ -7,6 +7,7 @@ use crate::{
 use netguard_core::decision::Ports;
 use netguard_core::rules::{BucketSettings, PackRule, RuleLabels, RulePack, RuleSubject};
 use serde::{Deserialize, de::IgnoredAny};
+use serde_json::json;
 use serde_norway::Value;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -80,6 +81,33 @@ pub(super) struct ScopeEntry {
     pub(super) kind: String,
     #[serde(rename = "expression")]
     _expression: Option<String>,
+}
+
+impl JailEntry {
+    /// Returns the scenario that counts its matches.
+    pub(in crate::logs) fn into_scenario(self) -> Result<ScenarioEntry, ItemError> {
+        if self.maxretry == 0 || self.findtime_seconds == 0 {
+            return Err(ItemError::new("maxretry", "maxretry and findtime_seconds are at least 1"));
+        }
+        let counting = json!({
+            "type": if self.maxretry > 1 { "leaky" } else { "trigger" },
+            "name": Self::RULE,
+            "description": format!("A source exceeds the limit of the jail {}.", self.jail),
+            "filter": "true",
+            "groupby": "evt.Meta.source_ip",
+            "capacity": self.maxretry - 1,
+            "leakspeed": format!("{}ms", self.findtime_seconds.saturating_mul(1_000).div_ceil(self.maxretry)),
+            "labels": { "remediation": true },
+        });
+        let mut scenario: ScenarioEntry = serde_json::from_value(counting)
+            .map_err(|_| ItemError::new("maxretry", "maxretry or findtime_seconds is too large"))?;
+        let ports = self.ports.iter().map(|name| name.parse().ok().filter(|ports| *ports != Ports::Outgoing));
+        scenario.ports = ports
+            .collect::<Option<_>>()
+            .ok_or_else(|| ItemError::new("ports", "ports are web, mail, ssh, or numbers"))?;
+        scenario.jail = Some(self);
+        Ok(scenario)
+    }
 }
 
 impl ScenarioEntry {

@@ -8,8 +8,7 @@ use crate::logs::{
     event::Unmarshaled,
     expression::{
         scope::Scope,
-        structure::Map,
-        value::{Failure, List, Outcome, Value},
+        value::{Failure, List, Map, Outcome, Value},
     },
 };
 use std::borrow::Cow;
