@@ -1,7 +1,7 @@
 //! From samples to a version with its figures.
 
 use crate::{
-    Excluded, Figures, Fitted, HourScore, Model, Origin, Pool, Random, Sample,
+    Excluded, Figures, Fitted, HourScore, Model, Origin, Pool, Random, Refusal, Sample,
     clean::capped,
     drift::Histograms,
     ensemble::Ensemble,
@@ -89,18 +89,6 @@ pub struct Trained {
     pub left_out: u64,
     /// Whether the previous version finds ever more of the data strange, as when an attacker trains models slowly.
     pub needs_operator: bool,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
-    #[error("a training needs {0}")]
-    TooLittle(String),
-    #[error("nearly all windows are alike, so they do not show how much the fleet usually varies")]
-    Alike,
-    #[error("a network's weights left the range of numbers; try another seed")]
-    Diverged,
-    #[error("the training was stopped")]
-    Stopped,
 }
 
 /// Trains on at most [`crate::MAX_WINDOWS`] samples in any order: by time, 60 % teach, 20 % rank and 20 % evaluate.
