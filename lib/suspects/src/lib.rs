@@ -8,6 +8,7 @@ mod expected;
 mod habits;
 mod notice;
 mod peers;
+mod ranked;
 mod ranking;
 mod recording;
 #[cfg(test)]
@@ -18,7 +19,7 @@ pub use callers::{Caller, CallerReport};
 pub use expected::{BadPeer, Expected, FIRST_DAY, MAX_EXPECTED};
 pub use habits::Habit;
 pub use peers::Peer;
-pub use ranking::{RankedHost, RankedSign};
+pub use ranked::{RankedHost, RankedSign};
 pub use recording::Recording;
 
 use netguard_core::{

@@ -1,6 +1,6 @@
 //! Orders the signs of a host for review.
 
-use crate::{DAY, LISTED_FOR, Suspect, Suspects, alert};
+use crate::{DAY, LISTED_FOR, RankedHost, RankedSign, Suspect, Suspects, alert};
 use netguard_core::{
     sign::{ALERT_POINTS, MAX_REVIEW_POINTS, Mark, Owner, Sign},
     time::Timestamp,
@@ -10,31 +10,6 @@ use std::cmp::Reverse;
 
 /// The number of further signs that add a quarter of their points to the strongest.
 const SUPPORTING_SIGNS: usize = 2;
-
-/// A sign with what the fleet knows about it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RankedSign {
-    /// Its `owner` names all of `owners`.
-    pub sign: Sign,
-    /// 0 if it is expected.
-    pub points: u32,
-    /// The number of hosts that call the peer, and the first contact of any.
-    pub callers: u64,
-    pub known_since: Option<Timestamp>,
-    /// Those that are not expected.
-    pub owners: Vec<Owner>,
-    pub is_of_first_day: bool,
-    /// Whether it is a reason for the host's alert.
-    pub is_reason: bool,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RankedHost {
-    pub host: String,
-    pub points: u32,
-    /// The strongest first.
-    pub signs: Vec<RankedSign>,
-}
 
 impl Suspects {
     pub(crate) fn weigh(&self, host: &str, suspect: &Suspect, sign: &Sign, now: Timestamp) -> RankedSign {
