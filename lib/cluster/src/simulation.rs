@@ -4,6 +4,8 @@
 //! inject faults. Without the feature `simulation` they are constants, which the compiler removes.
 
 #[cfg(feature = "simulation")]
+mod connection;
+#[cfg(feature = "simulation")]
 mod disk;
 #[cfg(feature = "simulation")]
 mod files;

@@ -11,8 +11,10 @@
 mod blocking;
 mod convert;
 mod directory;
+mod files;
 mod flush;
 mod log;
+mod log_db;
 mod marker;
 mod redb;
 mod sled;
@@ -29,7 +31,8 @@ pub use convert::{Conversion, ConvertError};
 pub use convert::{convert, remove_old};
 #[cfg(feature = "simulation")]
 pub(crate) use directory::Directory;
-pub use log::{Batch, Log, MAX_VALUE_BYTES};
+pub use log::{Log, MAX_VALUE_BYTES};
+pub use log_db::Batch;
 pub(crate) use marker::is_in_use;
 pub use snapshots::{Snapshots, StoredSnapshot};
 pub(crate) use sync_times::SyncTimes;
@@ -56,7 +59,7 @@ impl StoreKind {
 
     /// Returns the library of the log in `dir`, if there is one.
     pub(crate) fn existing_in(dir: &Path) -> Option<Self> {
-        Self::ALL.iter().copied().find(|kind| log::path(dir, *kind).exists())
+        Self::ALL.iter().copied().find(|kind| files::path(dir, *kind).exists())
     }
 
     /// Returns the configured library, otherwise the one that the node in `data_dir` uses, or the default for a new

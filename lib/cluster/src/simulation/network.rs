@@ -1,7 +1,7 @@
 //! The network between simulated machines. It delays, loses and repeats messages, and each direction between two
 //! machines can be cut.
 
-use super::{gateway::Connection, mix, time};
+use super::{connection::Connection, mix, time};
 use crate::raft::PeerDialer;
 use hyper_util::rt::TokioIo;
 use netguard_core::shard::NodeId;

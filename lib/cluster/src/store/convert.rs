@@ -6,8 +6,9 @@
 
 use super::{
     StoreError, StoreKind,
-    log::{self, Batch, LogDb},
-    marker::sync_dir,
+    files::{self, finish_interrupted, old_path, sync_dir},
+    log,
+    log_db::{Batch, LogDb},
 };
 use netguard_daemon::ownership;
 use std::{
@@ -56,24 +57,6 @@ fn find_old_log(dir: &Path) -> Option<PathBuf> {
     StoreKind::ALL.iter().map(|kind| old_path(dir, *kind)).find(|path| path.exists())
 }
 
-fn old_path(dir: &Path, kind: StoreKind) -> PathBuf {
-    dir.join(format!("log.{kind}.old"))
-}
-
-/// Finishes a conversion that was interrupted between its last two steps. Both logs are complete then, and the one in
-/// `wanted` gets its final name.
-pub(super) fn finish_interrupted(dir: &Path, wanted: StoreKind) -> io::Result<()> {
-    let is_interrupted = |to: &StoreKind| {
-        log::unfinished_path(dir, *to).exists()
-            && old_path(dir, to.other()).exists()
-            && StoreKind::existing_in(dir).is_none()
-    };
-    let Some(to) = StoreKind::ALL.iter().copied().find(is_interrupted) else { return Ok(()) };
-    let complete = if wanted == to { log::unfinished_path(dir, to) } else { old_path(dir, wanted) };
-    fs::rename(complete, log::path(dir, wanted))?;
-    sync_dir(dir)
-}
-
 /// Converts the log in `dir` to the library `to`, with the vote and all other values, and compares the copy with the
 /// original.
 ///
@@ -87,8 +70,8 @@ pub fn convert(dir: &Path, to: StoreKind) -> Result<Conversion, ConvertError> {
     if let Some(path) = find_old_log(dir) {
         return Err(ConvertError::OldLogExists { path });
     }
-    let (source, copy) = (log::open(from, &log::path(dir, from))?, log::unfinished_path(dir, to));
-    log::remove(&copy).map_err(ConvertError::io(&copy))?;
+    let (source, copy) = (log::open(from, &files::path(dir, from))?, files::unfinished_path(dir, to));
+    files::remove(&copy).map_err(ConvertError::io(&copy))?;
     let entries = copy_log(&*source, &*log::open(to, &copy)?)?;
     // The copy is opened again, so that it is read from the disk.
     if !is_same(&*source, &*log::reopen(to, &copy)?)? {
@@ -96,7 +79,7 @@ pub fn convert(dir: &Path, to: StoreKind) -> Result<Conversion, ConvertError> {
     }
     let kept = old_path(dir, from);
     // `source` stays open until both are renamed, so that no coordinator can start in between.
-    for (from_path, to_path) in [(log::path(dir, from), kept.clone()), (copy, log::path(dir, to))] {
+    for (from_path, to_path) in [(files::path(dir, from), kept.clone()), (copy, files::path(dir, to))] {
         fs::rename(&from_path, to_path).and_then(|()| sync_dir(dir)).map_err(ConvertError::io(&from_path))?;
     }
     drop(source);
@@ -112,7 +95,7 @@ pub fn remove_old(dir: &Path) -> io::Result<Option<PathBuf>> {
     // Without another log, the old one may be the only complete one.
     let found = find_old_log(dir).filter(|_| StoreKind::existing_in(dir).is_some());
     if let Some(path) = &found {
-        log::remove(path)?;
+        files::remove(path)?;
         sync_dir(dir)?;
     }
     Ok(found)

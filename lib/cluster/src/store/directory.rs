@@ -1,6 +1,6 @@
 //! The directory that contains the snapshots.
 
-use super::marker::sync_dir;
+use super::files::sync_dir;
 use std::{
     fmt::Debug,
     fs::{self, File},

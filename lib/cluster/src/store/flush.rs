@@ -1,6 +1,6 @@
 //! Makes writes durable, many with one sync.
 
-use super::{StoreError, log::LogDb, sync_times::SyncTimes};
+use super::{StoreError, log_db::LogDb, sync_times::SyncTimes};
 use crate::simulation::{PlantedFault, is_planted};
 use std::{
     io,
@@ -121,7 +121,7 @@ fn acknowledge(group: &mut Vec<Waiter>, failure: &OnceLock<String>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::log::Batch;
+    use crate::store::log_db::Batch;
     use std::{
         ops::RangeInclusive,
         sync::{

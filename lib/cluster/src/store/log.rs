@@ -1,17 +1,21 @@
 //! The stored Raft log, independent of the library that stores it.
 
 use super::{
-    StoreError, StoreKind, SyncTimes, convert, flush::Flusher, marker, redb::RedbLog, sled::SledLog,
+    StoreError, StoreKind, SyncTimes, files,
+    flush::Flusher,
+    log_db::{Batch, LogDb},
+    marker,
+    redb::RedbLog,
+    sled::SledLog,
     spilling_file::SpillingFile,
 };
 use sha2::{Digest, Sha256};
 use std::{
     any::Any,
-    fmt::Debug,
     fs, io,
     ops::RangeInclusive,
     panic::{AssertUnwindSafe, catch_unwind},
-    path::{Path, PathBuf},
+    path::Path,
     sync::Arc,
     thread,
     time::{Duration, Instant},
@@ -27,31 +31,6 @@ const OWNER: &str = "owner";
 /// Time within which a library releases its files after they were closed: see [`reopen`].
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
-
-/// An ordered log and a few named values, in one of the libraries. Writes are atomic. They are visible when they
-/// return, and durable after the next [`LogDb::sync`].
-pub(super) trait LogDb: Debug + Send + Sync + 'static {
-    fn read(&self, range: RangeInclusive<u64>) -> Result<Vec<(u64, Vec<u8>)>, StoreError>;
-    /// Returns at most `limit` entries, beginning with an index.
-    fn read_up_to(&self, from: u64, limit: usize) -> Result<Vec<(u64, Vec<u8>)>, StoreError>;
-    fn last(&self) -> Result<Option<(u64, Vec<u8>)>, StoreError>;
-    fn value(&self, name: &str) -> Result<Option<Vec<u8>>, StoreError>;
-    /// Returns all named values, sorted by name.
-    fn values(&self) -> Result<Vec<(String, Vec<u8>)>, StoreError>;
-    fn put_values(&self, values: &[(String, Vec<u8>)]) -> Result<(), StoreError>;
-    /// Writes the named values first, then removes entries, then adds entries.
-    fn write(&self, batch: Batch) -> Result<(), StoreError>;
-    /// Makes everything durable that was written before.
-    fn sync(&self) -> Result<(), StoreError>;
-}
-
-/// The changes of one write.
-#[derive(Debug, Default)]
-pub struct Batch {
-    pub(crate) values: Vec<(&'static str, Vec<u8>)>,
-    pub(crate) remove: Option<RangeInclusive<u64>>,
-    pub(crate) entries: Vec<(u64, Vec<u8>)>,
-}
 
 /// The Raft log and vote of one node.
 #[derive(Debug, Clone)]
@@ -77,11 +56,11 @@ impl Log {
         dir: &Path,
         owner: &str,
     ) -> Result<Self, StoreError> {
-        let path = path(dir, kind);
+        let path = files::path(dir, kind);
         let failed =
             |why: &dyn std::fmt::Display| StoreError::Open { path: path.clone(), why: why.to_string() };
-        convert::finish_interrupted(dir, kind).map_err(|error| failed(&error))?;
-        let other = self::path(dir, kind.other());
+        files::finish_interrupted(dir, kind).map_err(|error| failed(&error))?;
+        let other = files::path(dir, kind.other());
         if other.exists() {
             return Err(StoreError::OtherKind { path: other, found: kind.other() });
         }
@@ -209,37 +188,17 @@ impl Log {
     }
 }
 
-/// Returns the path of a log in `dir`.
-pub(super) fn path(dir: &Path, kind: StoreKind) -> PathBuf {
-    dir.join(format!("log.{kind}"))
-}
-
-/// Returns the path under which a new log is created.
-pub(super) fn unfinished_path(dir: &Path, kind: StoreKind) -> PathBuf {
-    dir.join(format!("log.{kind}.new"))
-}
-
 /// Creates an empty log. It gets its final name when all of it is on the disk, because sled cannot open an incomplete
 /// one.
 fn create(kind: StoreKind, dir: &Path) -> Result<(), StoreError> {
-    let new = unfinished_path(dir, kind);
+    let new = files::unfinished_path(dir, kind);
     let named = || -> io::Result<()> {
-        fs::rename(&new, path(dir, kind))?;
-        marker::sync_dir(dir)
+        fs::rename(&new, files::path(dir, kind))?;
+        files::sync_dir(dir)
     };
-    remove(&new).map_err(StoreError::write)?;
+    files::remove(&new).map_err(StoreError::write)?;
     drop(open(kind, &new)?);
     named().map_err(StoreError::write)
-}
-
-/// Removes a log's file or directory, if there is one.
-pub(super) fn remove(path: &Path) -> io::Result<()> {
-    match fs::symlink_metadata(path) {
-        Ok(found) if found.is_dir() => fs::remove_dir_all(path),
-        Ok(_) => fs::remove_file(path),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(error),
-    }
 }
 
 /// Opens the library's files, or creates them.

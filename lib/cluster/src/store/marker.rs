@@ -1,12 +1,15 @@
 //! Marks a directory in which a log was created, so that a lost log is noticed.
 
-use super::{StoreError, StoreKind, log};
+use super::{
+    StoreError, StoreKind,
+    files::{self, sync_dir},
+};
 use rustix::{
     fs::{FlockOperation, flock},
     io::Errno,
 };
 use std::{
-    fs::{self, File},
+    fs::File,
     io,
     path::{Path, PathBuf},
 };
@@ -39,16 +42,12 @@ pub(super) fn create_marker(dir: &Path) -> io::Result<()> {
 
 /// Returns whether a process has the log in `dir` open. Changes nothing there.
 pub(crate) fn is_in_use(dir: &Path) -> io::Result<bool> {
-    let sled = log::path(dir, StoreKind::Sled).join("db");
-    for file in [sled, log::path(dir, StoreKind::Redb)].iter().filter(|file| file.is_file()) {
+    let sled = files::path(dir, StoreKind::Sled).join("db");
+    for file in [sled, files::path(dir, StoreKind::Redb)].iter().filter(|file| file.is_file()) {
         match flock(File::open(file)?, FlockOperation::NonBlockingLockExclusive) {
             Err(Errno::WOULDBLOCK) => return Ok(true),
             locked => locked?,
         }
     }
     Ok(false)
-}
-
-pub(super) fn sync_dir(dir: &Path) -> io::Result<()> {
-    fs::File::open(dir)?.sync_all()
 }

@@ -2,8 +2,8 @@
 
 use super::{
     StoreError,
-    log::{Batch, LogDb},
-    marker::sync_dir,
+    files::sync_dir,
+    log_db::{Batch, LogDb},
 };
 use redb::{Database, Durability, ReadableDatabase, ReadableTable, TableDefinition};
 use std::{fs::File, ops::RangeInclusive, path::Path};

@@ -2,8 +2,8 @@
 
 use super::{
     StoreError,
-    log::{Batch, LogDb},
-    marker::sync_dir,
+    files::sync_dir,
+    log_db::{Batch, LogDb},
 };
 use std::{fs::File, io, ops::RangeInclusive, path::Path};
 

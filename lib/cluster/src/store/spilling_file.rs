@@ -3,7 +3,7 @@
 //! Invariant: the file is always one that a power cut could have left. It is not touched after a refused write, and is replaced
 //! as a whole when there is space again.
 
-use super::marker::sync_dir;
+use super::files::sync_dir;
 use redb::StorageBackend;
 use std::{
     fs::{self, File},
@@ -82,11 +82,11 @@ impl SpillingFile {
 
     fn replace_file(&self, bytes: &[u8]) -> io::Result<File> {
         let new = self.path.with_extension("redb.spilled");
-        super::log::remove(&new)?;
+        super::files::remove(&new)?;
         let mut file = open_locked(&new, true)?;
         let written =
             file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| fs::rename(&new, &self.path));
-        super::log::remove(&new)?;
+        super::files::remove(&new)?;
         written.map(|()| file)
     }
 }
