@@ -13,10 +13,12 @@
 mod anomaly;
 mod arp;
 mod buffers;
+mod command;
 mod dhcp;
 mod dialog;
 mod dissection;
 mod dns;
+mod flow_parser;
 mod ftp;
 mod http;
 mod identify;
@@ -45,7 +47,7 @@ pub use arp::ArpClaim;
 pub use dhcp::Dhcp;
 pub use dns::{Answer, Dns, Name, Question};
 pub use ftp::FtpBounce;
-pub use http::{Credentials, Http, HttpFlags};
+pub use http::{Credentials, HeaderCredential, Http, HttpFlags};
 pub use limits::{ApplicationCounts, ApplicationLimits};
 pub use login::Login;
 pub use service::ApplicationProtocol;
@@ -54,7 +56,7 @@ pub use ssh::Ssh;
 pub use table::{ApplicationTracker, FlowPacket};
 pub use text::Text;
 pub use tls::{Ja4, NameFlags, Tls};
-pub use transaction::{ApplicationSummary, Fields, Transaction};
+pub use transaction::{ApplicationSummary, Fields, LoginCounts, Transaction};
 
 #[cfg(test)]
 mod tests;

@@ -316,6 +316,14 @@ impl Baselines {
     }
 }
 
+/// Returns what remains of a byte count after this number of windows. Each window removes a twelfth, so the
+/// count covers about an hour.
+fn decay(bytes: u64, windows: u32) -> u64 {
+    // After five hours, less than a hundredth remains.
+    (0..windows.min(5 * HOUR)).fold(bytes, |bytes, _| bytes - bytes / u64::from(HOUR))
+        * u64::from(windows < 5 * HOUR)
+}
+
 fn lane_of(age: u32) -> usize {
     if age < DAY { NEW_LANE } else { KNOWN_LANE }
 }

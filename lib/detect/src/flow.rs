@@ -21,6 +21,7 @@ mod ssh_attempts;
 mod table;
 mod turns;
 
+pub use crate::application::LoginCounts;
 pub use answers::is_answer;
 pub use community_id::{community_id, write_community_id};
 pub use history::History;
@@ -29,7 +30,7 @@ pub use limits::{FlowCounts, FlowLimits};
 pub use lookup::FlowLookup;
 pub use observation::{
     ApplicationActivity, FlowEndReason, FlowEvent, FlowStart, FlowState, FlowSummary, IcmpErrors,
-    LoginCounts, Observation, Resumption, Session, Sink, Traffic,
+    Observation, Resumption, Session, Sink, Traffic,
 };
 pub use opening::Opening;
 pub use ssh_attempts::SshAttempts;

@@ -3,6 +3,8 @@
 //! Invariants: only fields in which a secret is used are searched, never a body, so that copying a planted file is no use; a
 //! secret that a third party can make an innocent client send is never [deliberate](Sighting::is_deliberate).
 
+pub use crate::application::HeaderCredential;
+
 use crate::application::Fields;
 use netguard_core::{
     honeytoken::{Found, HoneytokenUse, Honeytokens, MAX_HONEYTOKENS, SecretDigest},
@@ -25,13 +27,6 @@ pub struct Sighting {
     pub field: &'static str,
     /// Whether it is a credential that the client chose to present. Only that may block a source.
     pub is_deliberate: bool,
-}
-
-/// A credential in a header of a request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HeaderCredential {
-    pub(crate) found: Found,
-    pub(crate) is_basic: bool,
 }
 
 impl Sighting {

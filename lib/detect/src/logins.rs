@@ -24,7 +24,11 @@ pub use service::LoginService;
 pub use websites::WebRefusal;
 pub(crate) use websites::is_remote_call;
 
-use crate::{lanes::LaneTable, logs::Trust, standing::Standings};
+use crate::{
+    lanes::LaneTable,
+    logs::Trust,
+    standing::{GUESSING_FROM, Standings},
+};
 use guesses::Guesses;
 use netguard_core::{
     logs::AccountService,
@@ -36,8 +40,6 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-/// Number of guesses from which a source is guessing, so that a success earns it nothing.
-pub(crate) const GUESSING_FROM: u8 = 5;
 /// Number of accepted accounts that make an address that of an office, a gateway or webmail.
 pub(crate) const SHARED_FROM: u8 = 3;
 /// Passwords on one connection that count as one login: OpenSSH prompts three times, and mail clients have three mechanisms.

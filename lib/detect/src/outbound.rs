@@ -48,6 +48,7 @@ use reports::FindingReports;
 use std::net::IpAddr;
 
 const DNS_PORT: u16 = 53;
+const SMTP_PORT: u16 = 25;
 
 /// Sizes of the tables. The defaults take about 5 MB, and 1 MB for the names; memory is allocated as entries
 /// are added.

@@ -14,6 +14,7 @@ mod error;
 mod fast;
 mod header;
 mod icmp;
+mod ip_payload;
 mod link;
 mod martian;
 mod mpls;
@@ -24,7 +25,9 @@ mod reply;
 mod tcp;
 mod transport;
 mod tunnel;
+mod tunnel_origin;
 mod walk;
+mod walk_state;
 
 pub use arp::{Arp, ArpOperation};
 pub use checksum::{ChecksumStatus, verify_checksums};
@@ -34,15 +37,14 @@ pub use dhcp::DhcpClient;
 pub use error::DecodeError;
 pub(crate) use fast::PackedEndpoints;
 pub use fast::{EndpointPair, PlainPacket};
-pub use header::{FiveTuple, Fragment, Header, Sctp, Transport, Udp};
-pub use icmp::{Icmp, IcmpMeaning, IcmpQuery};
+pub use header::{FiveTuple, Fragment, Header, Icmp, IcmpMeaning, IcmpQuery, Sctp, Transport, Udp};
 pub use link::LinkType;
 pub use martian::martian_reason;
 pub(crate) use martian::may_be_martian;
 pub use network::protocol_behind_extensions;
 pub use options::TcpOptions;
 pub use tcp::{Tcp, TcpFlags};
-pub use tunnel::{Tunnel, TunnelKind};
+pub use tunnel_origin::{Tunnel, TunnelKind};
 
 /// Maximum number of layers in one frame: VLAN tags, MPLS labels, PPPoE sessions, extension headers and
 /// tunnels together.

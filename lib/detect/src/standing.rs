@@ -9,18 +9,19 @@ mod inside;
 mod paths;
 mod posts;
 mod probes;
+mod realm;
 mod requests;
 mod sites;
 mod successes;
 
 pub use crowds::{Crowds, OrdinaryRequest, Visitor};
 pub use inside::InsideSources;
+pub use realm::Realm;
 pub(crate) use requests::VISITOR_FROM;
 pub use requests::is_page_part;
 pub use successes::RETENTION_DAYS as USER_DAYS;
-pub use successes::Realm;
 
-use crate::{lanes::LaneTable, logins::GUESSING_FROM};
+use crate::lanes::LaneTable;
 use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, Fact},
@@ -39,6 +40,8 @@ const MAX_NETWORKS: usize = 32_768;
 const MAX_STRANGERS: usize = 8_192;
 /// For how long a visit counts, and how long a sensor takes to know its regular clients.
 const WEEK_DAYS: u64 = 7;
+/// Number of guesses from which a source is guessing, so that a success earns it nothing.
+pub(crate) const GUESSING_FROM: u8 = 5;
 /// The pause that ends a series of guesses.
 const GUESSES_WITHIN: Duration = Duration::from_secs(3_600);
 /// Pause between two writes for each entry: three minutes if the tables are full.

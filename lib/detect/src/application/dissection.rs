@@ -3,8 +3,9 @@
 use super::{
     ApplicationCounts, ApplicationSummary, SipExchanges, Transaction,
     buffers::BufferPool,
+    flow_parser::Parser,
     identify::ServiceIdentifier,
-    parser::{NextStep, Parser, ParserContext},
+    parser::{NextStep, ParserContext},
     stream::{Segment, SegmentFindings, Stream, StreamEvent},
 };
 use crate::{
@@ -346,8 +347,12 @@ impl<'a> PacketContext<'a> {
                     self.is_finished = true;
                     return (data.len(), u64::MAX);
                 }
-                NextStep::SwitchTo(parser) => {
-                    *self.parser = *parser;
+                NextStep::SwitchTo(service) => {
+                    let Some(parser) = Parser::for_protocol(service) else {
+                        self.is_finished = true;
+                        return (data.len(), u64::MAX);
+                    };
+                    *self.parser = parser;
                     self.has_switched = true;
                 }
             }

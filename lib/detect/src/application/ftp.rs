@@ -6,7 +6,9 @@ pub use data_port::FtpBounce;
 
 use super::{
     ApplicationProtocol, Fields, Text,
-    dialog::{LineDialog, LineProtocol, reply_code, strip_command, user_name},
+    command::{reply_code, strip_command},
+    dialog::{LineDialog, LineProtocol},
+    login::user_name,
     parser::ParserContext,
 };
 

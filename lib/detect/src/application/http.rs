@@ -9,7 +9,7 @@ mod credentials;
 mod head;
 mod record;
 
-pub use credentials::Credentials;
+pub use credentials::{Credentials, HeaderCredential};
 pub use record::{Http, HttpFlags};
 
 use super::{

@@ -7,16 +7,8 @@ pub(super) mod udp;
 
 use super::{
     ApplicationProtocol,
-    dns::DnsStream,
-    ftp::Ftp,
-    imap::Imap,
-    mysql::Mysql,
-    parser::{NextStep, ParseResult, Parser, ParserContext},
-    pop3::Pop3,
-    sip::{SipStream, is_sip_message},
-    smtp::Smtp,
-    telnet::Telnet,
-    tls::TlsParser,
+    parser::{NextStep, ParseResult, ParserContext},
+    sip::is_sip_message,
 };
 
 /// Number of segments per direction that are inspected. A flow that was already open when the capture started
@@ -69,10 +61,7 @@ impl ServiceIdentifier {
                 let is_old_hello =
                     service == ApplicationProtocol::Tls && data.first().is_some_and(|first| *first >= 0x80);
                 out.application.encrypted |= is_old_hello;
-                match parser_for(service).filter(|_| !is_old_hello) {
-                    Some(parser) => ParseResult::switch_to(0, parser),
-                    None => ParseResult::flow_done(),
-                }
+                if is_old_hello { ParseResult::flow_done() } else { ParseResult::switch_to(0, service) }
             }
             Identification::NeedMore if data.len() < MAX_WAITING => ParseResult::need_more(0),
             Identification::NeedMore | Identification::Unknown => {
@@ -99,23 +88,4 @@ impl ServiceIdentifier {
             NextStep::NeedMore(0)
         }
     }
-}
-
-/// Returns the parser for a protocol, if its content is parsed.
-fn parser_for(service: ApplicationProtocol) -> Option<Parser> {
-    Some(match service {
-        ApplicationProtocol::Http => Parser::Http(Box::default()),
-        ApplicationProtocol::Tls => Parser::Tls(TlsParser::new()),
-        ApplicationProtocol::Dns => Parser::Dns(DnsStream),
-        ApplicationProtocol::Ssh => Parser::Ssh(Box::default()),
-        ApplicationProtocol::Ftp => Parser::Ftp(Ftp::default()),
-        ApplicationProtocol::Smtp => Parser::Smtp(Smtp::default()),
-        ApplicationProtocol::Pop3 => Parser::Pop3(Pop3::default()),
-        ApplicationProtocol::Imap => Parser::Imap(Imap::default()),
-        ApplicationProtocol::Telnet => Parser::Telnet(Telnet::default()),
-        ApplicationProtocol::Mysql => Parser::Mysql(Mysql::default()),
-        ApplicationProtocol::Mqtt => Parser::Mqtt(Box::default()),
-        ApplicationProtocol::Sip => Parser::Sip(SipStream::default()),
-        _ => return None,
-    })
 }

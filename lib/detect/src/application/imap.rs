@@ -2,8 +2,10 @@
 
 use super::{
     ApplicationProtocol, Text,
-    dialog::{LineDialog, LineProtocol, base64_user, sasl_plain_user, strip_command, user_name},
+    command::{base64_user, sasl_plain_user, strip_command},
+    dialog::{LineDialog, LineProtocol},
     lines::split_word,
+    login::user_name,
     parser::ParserContext,
 };
 

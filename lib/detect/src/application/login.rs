@@ -17,3 +17,7 @@ pub struct Login {
     /// Whether a datagram repeats a secret that the server sent to its source alone.
     pub is_proven_by_nonce: bool,
 }
+
+pub(super) fn user_name(name: &[u8]) -> Text {
+    Text::new(name.trim_ascii(), MAX_USER)
+}

@@ -2,7 +2,7 @@
 
 use super::{
     ApplicationProtocol, Fields, Login,
-    dialog::user_name,
+    login::user_name,
     parser::{NextStep, ParseResult, ParserContext},
     reader::Reader,
 };

@@ -2,10 +2,9 @@
 
 use super::{
     ApplicationProtocol, Text,
-    dialog::user_name,
-    parser::{NextStep, ParseResult, Parser, ParserContext},
+    login::user_name,
+    parser::{NextStep, ParseResult, ParserContext},
     reader::Reader,
-    tls::TlsParser,
 };
 
 const HEADER: usize = 4;
@@ -65,7 +64,7 @@ impl Mysql {
         let mut reader = Reader::new(packet);
         let Some(capabilities) = reader.array().map(u32::from_le_bytes) else { return NextStep::FlowDone };
         if capabilities & CLIENT_SSL != 0 && packet.len() == SSL_REQUEST {
-            return NextStep::SwitchTo(Box::new(Parser::Tls(TlsParser::new())));
+            return NextStep::SwitchTo(ApplicationProtocol::Tls);
         }
         // The name follows the maximum packet size, the character set and 23 reserved bytes. Before version
         // 4.1 it follows 5 bytes.

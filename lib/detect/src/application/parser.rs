@@ -3,20 +3,7 @@
 
 use super::{
     Anomaly, ApplicationCounts, ApplicationProtocol, ApplicationSummary, Fields, Login, Text, Transaction,
-    dialog::LineProtocol,
-    dns::DnsStream,
-    ftp::Ftp,
-    http::HttpParser,
-    identify::ServiceIdentifier,
-    imap::Imap,
-    mqtt::Mqtt,
-    mysql::Mysql,
-    pop3::Pop3,
-    sip::{SipExchanges, SipStream},
-    smtp::Smtp,
-    ssh::SshParser,
-    telnet::Telnet,
-    tls::TlsParser,
+    sip::exchanges::SipExchanges,
 };
 use crate::{flow::FlowId, logins::Credential, packet::FiveTuple, web::AttackDetector};
 use foldhash::fast::FixedState;
@@ -39,9 +26,9 @@ pub(super) enum NextStep {
     DirectionDone,
     /// Ignore the rest of the flow.
     FlowDone,
-    /// Continue with another parser, in this direction after the consumed bytes, in the other one with the
-    /// pending bytes.
-    SwitchTo(Box<Parser>),
+    /// Continue with the parser of this protocol, in this direction after the consumed bytes, in the other one
+    /// with the pending bytes. If the protocol has no parser, ignore the rest of the flow.
+    SwitchTo(ApplicationProtocol),
 }
 
 impl ParseResult {
@@ -53,8 +40,8 @@ impl ParseResult {
         Self { consumed: 0, next: NextStep::FlowDone }
     }
 
-    pub(super) fn switch_to(consumed: usize, parser: Parser) -> Self {
-        Self { consumed, next: NextStep::SwitchTo(Box::new(parser)) }
+    pub(super) const fn switch_to(consumed: usize, service: ApplicationProtocol) -> Self {
+        Self { consumed, next: NextStep::SwitchTo(service) }
     }
 }
 
@@ -133,70 +120,5 @@ impl ParserContext<'_> {
     pub(super) fn abandon(&mut self) {
         self.counts.given_up += 1;
         self.application.is_abandoned = true;
-    }
-}
-
-/// The parser of a flow: one variant for each protocol that is read beyond its first bytes.
-#[derive(Debug)]
-pub(super) enum Parser {
-    Identify(ServiceIdentifier),
-    Http(Box<HttpParser>),
-    Tls(TlsParser),
-    Dns(DnsStream),
-    Ssh(Box<SshParser>),
-    Ftp(Ftp),
-    Smtp(Smtp),
-    Pop3(Pop3),
-    Imap(Imap),
-    Telnet(Telnet),
-    Mysql(Mysql),
-    Mqtt(Box<Mqtt>),
-    Sip(SipStream),
-}
-
-macro_rules! each {
-    ($parser:expr, $name:ident => $do:expr) => {
-        match $parser {
-            Parser::Identify($name) => $do,
-            Parser::Http($name) => $do,
-            Parser::Tls($name) => $do,
-            Parser::Dns($name) => $do,
-            Parser::Ssh($name) => $do,
-            Parser::Ftp($name) => $do,
-            Parser::Smtp($name) => $do,
-            Parser::Pop3($name) => $do,
-            Parser::Imap($name) => $do,
-            Parser::Telnet($name) => $do,
-            Parser::Mysql($name) => $do,
-            Parser::Mqtt($name) => $do,
-            Parser::Sip($name) => $do,
-        }
-    };
-}
-
-impl Parser {
-    pub(super) fn read(
-        &mut self,
-        from_initiator: bool,
-        data: &[u8],
-        out: &mut ParserContext<'_>,
-    ) -> ParseResult {
-        each!(self, parser => parser.read(from_initiator, data, out))
-    }
-
-    /// Handles missing bytes. `pending` is the data of this direction that was not consumed, which is discarded
-    /// afterwards.
-    pub(super) fn gap(
-        &mut self,
-        from_initiator: bool,
-        pending: &[u8],
-        out: &mut ParserContext<'_>,
-    ) -> NextStep {
-        each!(self, parser => parser.gap(from_initiator, pending, out))
-    }
-
-    /// Reports what is known, since the flow is over.
-    pub(super) fn end(&mut self, out: &mut ParserContext<'_>) {
-        each!(self, parser => parser.end(out));
     }
 }

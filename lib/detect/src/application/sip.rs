@@ -1,6 +1,6 @@
 //! SIP (RFC 3261) in datagrams and streams: results of logins.
 
-mod exchanges;
+pub(super) mod exchanges;
 mod message;
 
 pub use exchanges::SipExchanges;

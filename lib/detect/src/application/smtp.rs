@@ -2,7 +2,8 @@
 
 use super::{
     ApplicationProtocol, Text,
-    dialog::{LineDialog, LineProtocol, base64_user, reply_code, sasl_plain_user, strip_command},
+    command::{base64_user, reply_code, sasl_plain_user, strip_command},
+    dialog::{LineDialog, LineProtocol},
     lines::split_word,
     parser::ParserContext,
 };

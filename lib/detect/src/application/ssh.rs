@@ -1,5 +1,9 @@
 //! SSH (RFC 4253): the banners of both endpoints, and whether a key exchange followed.
 
+mod record;
+
+pub use record::Ssh;
+
 use super::{
     Fields, Text,
     lines::LineReader,
@@ -12,25 +16,6 @@ const MAX_LINES_BEFORE: u16 = 64;
 /// Maximum length of a banner in bytes (RFC 4253).
 const MAX_BANNER: usize = 255;
 const KEY_EXCHANGE_INIT: u8 = 20;
-
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Ssh {
-    /// `SSH-2.0-OpenSSH_9.6 …`, without the line terminator; empty if it was not seen.
-    pub client: Text,
-    pub server: Text,
-    /// Whether both endpoints sent their algorithms.
-    pub key_exchange: bool,
-}
-
-impl Ssh {
-    /// Returns the name and version of the software in a banner: `OpenSSH_9.6`.
-    #[must_use]
-    pub fn software(banner: &Text) -> &[u8] {
-        let version = banner.bytes().strip_prefix(b"SSH-").unwrap_or_default();
-        let software = version.splitn(2, |byte| *byte == b'-').nth(1).unwrap_or_default();
-        software.split(|byte| *byte == b' ').next().unwrap_or_default()
-    }
-}
 
 #[derive(Debug, Default)]
 struct SshSide {

@@ -5,8 +5,7 @@
 
 use super::{
     ApplicationProtocol, Text,
-    dialog::user_name,
-    login::MAX_USER,
+    login::{MAX_USER, user_name},
     parser::{NextStep, ParseResult, ParserContext},
 };
 

@@ -1,10 +1,7 @@
 //! The results of all application parsers.
 
 use super::{Anomaly, ApplicationProtocol, ArpClaim, Dhcp, Dns, FtpBounce, Http, Login, Ssh, Tls};
-use crate::{
-    flow::{FlowId, LoginCounts},
-    packet::FiveTuple,
-};
+use crate::{flow::FlowId, packet::FiveTuple};
 use netguard_core::time::Timestamp;
 
 /// A complete message or exchange of an application protocol, as fields without any other payload.
@@ -59,6 +56,13 @@ pub struct ApplicationSummary {
     pub has_gap: bool,
     /// Whether the analysis was abandoned because of a limit or a format error.
     pub is_abandoned: bool,
+}
+
+/// Number of failed and successful logins in a connection.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct LoginCounts {
+    pub failures: u16,
+    pub successes: u16,
 }
 
 impl ApplicationSummary {

@@ -1,7 +1,7 @@
 //! Measures how much data leaves a monitored host through each channel: openly, in DNS queries, in pings.
 
 use super::{
-    AddressLocation, DAY, HOUR, WEEK,
+    AddressLocation, DAY, WEEK, decay,
     level::Level,
     receivers::Receivers,
     season::{HourOfWeek, Season},
@@ -64,14 +64,6 @@ impl Channel {
     fn unit(self) -> u64 {
         self.min_reported() / 64
     }
-}
-
-/// Returns what remains of a byte count after this number of windows. Each window removes a twelfth, so the
-/// count covers about an hour.
-pub(super) fn decay(bytes: u64, windows: u32) -> u64 {
-    // After five hours, less than a hundredth remains.
-    (0..windows.min(5 * HOUR)).fold(bytes, |bytes, _| bytes - bytes / u64::from(HOUR))
-        * u64::from(windows < 5 * HOUR)
 }
 
 /// The volume that leaves a host through one channel.

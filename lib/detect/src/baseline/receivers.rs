@@ -1,6 +1,6 @@
 //! Remembers the external receivers of monitored hosts' data, and how much is usual for each.
 
-use super::{DAY, KNOWN_LANE, NEW_LANE, evict_if_full, outgoing::decay};
+use super::{DAY, KNOWN_LANE, NEW_LANE, decay, evict_if_full};
 use crate::lanes::LaneTable;
 use serde::{Deserialize, Serialize};
 use std::{cmp::Reverse, net::IpAddr};

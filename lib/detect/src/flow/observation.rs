@@ -2,7 +2,7 @@
 
 use super::{FlowId, History, Opening, SshAttempts, TrafficPattern};
 use crate::{
-    application::{ApplicationProtocol, ApplicationSummary},
+    application::{ApplicationProtocol, ApplicationSummary, LoginCounts},
     packet::{FiveTuple, TcpFlags, Tunnel},
 };
 use netguard_core::{
@@ -123,13 +123,6 @@ pub struct ApplicationActivity {
     pub logins: Option<LoginCounts>,
     /// Whether the initiator has sent only a part of an HTTP request, if that is known.
     pub is_request_incomplete: Option<bool>,
-}
-
-/// Number of failed and successful logins in a connection.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct LoginCounts {
-    pub failures: u16,
-    pub successes: u16,
 }
 
 /// Traffic in one direction.

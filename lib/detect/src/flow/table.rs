@@ -9,7 +9,7 @@ use super::{
     observation::{ApplicationActivity, FlowEndReason, FlowEvent, Observation, Sink},
 };
 use crate::{
-    lanes::{HashTag, Slot, prefetch},
+    lanes::Slot,
     packet::{Header, Icmp, IcmpMeaning, Tcp, TcpFlags, Transport},
 };
 use netguard_core::{
@@ -23,6 +23,7 @@ mod datagrams;
 mod emergency;
 mod fast_path;
 mod flow;
+mod prefetching;
 mod quota;
 mod segments;
 mod slow_requests;
@@ -204,25 +205,6 @@ impl FlowTable {
     fn lookup(&self, header: &Header) -> Option<FlowLookup> {
         let (key, source_is_low) = FlowKey::from_tuple(&tuple_of(header)?, self.tunnel_digest(header));
         Some(FlowLookup { key, tag: self.flows.tag(&key), source_is_low, slot: Slot::of(0) })
-    }
-
-    #[inline]
-    pub(super) fn tag(&self, key: &FlowKey) -> HashTag {
-        self.flows.tag(key)
-    }
-
-    #[inline]
-    pub(super) fn prefetch_index_entry(&self, tag: HashTag, is_syn: bool) {
-        let (flow, syn) = (self.flows.index_address(tag), self.syns.bucket_address(tag));
-        prefetch(flow);
-        // No branch: in a flood the processor would mispredict it.
-        let mask = usize::from(is_syn).wrapping_neg();
-        prefetch(syn & mask | flow & !mask);
-    }
-
-    #[inline]
-    pub(super) fn prefetch_flow(&self, tag: HashTag) -> Slot {
-        self.flows.prefetch_flow(tag)
     }
 
     /// Processes a packet and reports the resulting events to `sink`. Returns the flow that the packet opened or

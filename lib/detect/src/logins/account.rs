@@ -1,10 +1,11 @@
 //! Compares a refused login with the earlier ones of the same source and account.
 
 use super::{
-    Credential, GUESSING_FROM, LoginEvent, Outcome,
+    Credential, LoginEvent, Outcome,
     pace::{Allowance, Timer},
     service::Clients,
 };
+use crate::standing::GUESSING_FROM;
 use netguard_core::time::Timestamp;
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Finds the scans, guesses, floods and mail of monitored hosts in the events of their flows.
 
 use super::{
-    HostSign,
+    HostSign, SMTP_PORT,
     beacons::BeaconDetector,
     called_service::CalledService,
     floods::{Load, Victim},
@@ -21,7 +21,6 @@ use netguard_core::{
 };
 use std::{collections::VecDeque, net::IpAddr, time::Duration};
 
-pub(super) const SMTP_PORT: u16 = 25;
 /// The first port that Linux gives to clients.
 const FIRST_CLIENT_PORT: u16 = 32_768;
 /// A scanner repeats a probe within seconds. A monitor returns later, by default within a minute.

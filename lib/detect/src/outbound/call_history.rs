@@ -2,7 +2,6 @@
 
 use super::{
     called_service::CalledService,
-    peer_day::PERSISTENT_CALLS,
     rhythm::{Rhythm, WINDOW, median},
 };
 use crate::{
@@ -21,6 +20,9 @@ const MAX_BURST_GAP: Duration = Duration::from_millis(500);
 /// communicates, or a tunnel with mixed traffic. The silences in a tunnel end with its keep-alives, so they
 /// would look regular.
 pub(super) const MAX_CALL_DURATION: Duration = Duration::from_secs(2);
+
+/// The attempts in a day from which calls are persistent.
+pub(super) const PERSISTENT_CALLS: u32 = 200;
 
 /// Points that a window of calls adds to the score. Of windows with random calls, 3 in 100,000 are evenly
 /// jittered, and 1 in 100 is jittered with gaps.

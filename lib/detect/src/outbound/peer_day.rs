@@ -1,7 +1,7 @@
 //! A day of one host's calls to one service, and the signs in it.
 
 use super::{
-    call_history::Calls,
+    call_history::{Calls, PERSISTENT_CALLS},
     called_service::{CalledService, PortUse},
 };
 use crate::flow::FlowSummary;
@@ -22,8 +22,6 @@ const MIN_FAILING_FOR: Duration = Duration::from_secs(30);
 const MAX_FAILURE_PAUSE: Duration = Duration::from_secs(100);
 /// Most timers of desktops and agents have a minute or more.
 const MAX_FREQUENT_MS: u32 = 45_000;
-/// The attempts in a day from which calls are persistent.
-pub(super) const PERSISTENT_CALLS: u32 = 200;
 /// RITA's threshold for a long connection of medium severity is 8 hours, that for a low one 4.
 const MIN_LONG_CONNECTION: Duration = Duration::from_secs(4 * 3_600);
 const MIN_ODD_CONNECTION: Duration = Duration::from_secs(120);

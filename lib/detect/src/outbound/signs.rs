@@ -1,8 +1,7 @@
 //! Turns the flows that monitored hosts begin into signs of a compromise.
 
 use super::{
-    DNS_PORT, Finding, FindingKind, FirstPayload, OutboundDetector,
-    attacks::SMTP_PORT,
+    DNS_PORT, Finding, FindingKind, FirstPayload, OutboundDetector, SMTP_PORT,
     called_service::{CalledService, PortUse},
     first_payload::is_web_login,
     may_be_answer,

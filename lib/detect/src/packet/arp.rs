@@ -1,6 +1,6 @@
 //! Decodes ARP.
 
-use super::{DecodeError, Tunnel, walk::Walk};
+use super::{DecodeError, Tunnel, walk_state::Walk};
 use std::net::Ipv4Addr;
 
 /// An ARP packet for IPv4 over Ethernet (RFC 826).

@@ -1,6 +1,6 @@
 //! The header fields of a packet that the rest of the program uses.
 
-use super::{Icmp, Tcp, Tunnel, reply::is_reply};
+use super::{Tcp, Tunnel, reply::is_reply};
 use netguard_core::net::Protocol;
 use std::net::IpAddr;
 
@@ -94,4 +94,45 @@ pub struct FiveTuple {
     pub protocol: Protocol,
     pub source_port: u16,
     pub destination_port: u16,
+}
+
+/// An ICMP or ICMPv6 message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Icmp {
+    pub kind: u8,
+    pub code: u8,
+    pub meaning: IcmpMeaning,
+}
+
+/// The purpose of a message. Errors include the packet that they quote if it can be decoded; for a quoted
+/// echo request both ports are its identifier.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum IcmpMeaning {
+    EchoRequest {
+        identifier: u16,
+    },
+    EchoReply {
+        identifier: u16,
+    },
+    /// A query for the host's time, network or address mask (RFC 792, RFC 950).
+    Query(IcmpQuery),
+    Response(IcmpQuery),
+    /// Destination unreachable, except "fragmentation needed".
+    Unreachable(Option<FiveTuple>),
+    /// ICMP "fragmentation needed" (RFC 1191) and ICMPv6 "packet too big" (RFC 4443 section 3.2).
+    PacketTooBig {
+        mtu: u32,
+        about: Option<FiveTuple>,
+    },
+    TimeExceeded(Option<FiveTuple>),
+    ParameterProblem(Option<FiveTuple>),
+    Other,
+}
+
+/// An ICMP query other than an echo. The type number of its reply is one higher.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct IcmpQuery {
+    /// Type number of the query, also when this describes the reply.
+    pub kind: u8,
+    pub identifier: u16,
 }

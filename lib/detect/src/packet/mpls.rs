@@ -4,7 +4,7 @@ use super::{
     DecodeError,
     link::{Layer, ethertype},
     read::{be16, be32},
-    walk::Walk,
+    walk_state::Walk,
 };
 
 /// The flag of the lowest label in a stack (RFC 3032 section 2.1).

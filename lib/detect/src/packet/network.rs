@@ -3,7 +3,7 @@
 use super::{
     DecodeError, FiveTuple, Fragment, Header, MAX_LAYERS, Packet, Transport,
     read::{be16, be32, saturating_u32},
-    walk::Walk,
+    walk_state::Walk,
 };
 use netguard_core::net::{Protocol, canonical};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};

@@ -1,42 +1,16 @@
 //! Decodes TCP, UDP and SCTP headers. ICMP is in [`super::icmp`].
 
-use super::{DecodeError, Sctp, Tcp, Transport, Udp, icmp, network::IpPacket, read::be32};
+use super::{
+    DecodeError, Sctp, Tcp, Transport, Udp, icmp,
+    ip_payload::{DecodedTransport, IpPayload},
+    network::IpPacket,
+    read::be32,
+};
 use netguard_core::net::Protocol;
 
 const TCP_HEADER: usize = 20;
 const UDP_HEADER: usize = 8;
 const SCTP_HEADER: usize = 12;
-
-/// A decoded transport header and its position.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct DecodedTransport {
-    pub(super) transport: Transport,
-    /// Length of the header in bytes, options included.
-    pub(super) header: usize,
-    /// Number of bytes after the header on the wire.
-    pub(super) payload: u32,
-}
-
-/// The data after the IP headers: the captured bytes, and their number on the wire.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct IpPayload<'a> {
-    pub(super) captured: &'a [u8],
-    pub(super) length: u32,
-    pub(super) length_is_stated: bool,
-}
-
-impl IpPayload<'_> {
-    /// Returns the error for a header of `needed` bytes that is not there: cut off by the capture, or too
-    /// long for its packet.
-    pub(super) fn truncation_error(&self, needed: usize) -> DecodeError {
-        let available = usize::try_from(self.length).unwrap_or(usize::MAX);
-        if available < needed && self.length_is_stated {
-            DecodeError::BadTransport
-        } else {
-            DecodeError::TransportTruncated
-        }
-    }
-}
 
 pub(super) fn decode(envelope: &IpPacket<'_>) -> Result<DecodedTransport, DecodeError> {
     let ip_payload = IpPayload {

@@ -2,22 +2,15 @@
 //! depth costs no stack.
 
 use super::{
-    DecodeError, Decoded, Header, LinkType, MAX_LAYERS, Packet, Transport, Tunnel, TunnelKind, arp,
+    DecodeError, Decoded, Header, LinkType, Packet, Transport, Tunnel, arp,
     link::{self, Layer, ethertype},
     mpls,
     network::IpPacket,
     read::be16,
-    transport, tunnel,
+    transport,
+    tunnel::{self, TunnelPayload},
+    walk_state::Walk,
 };
-
-/// Facts collected from the layers decoded so far.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Walk {
-    pub(super) layers: u32,
-    pub(super) vlan: Option<u16>,
-    pub(super) tunnel: Option<Tunnel>,
-    pub(super) frame_source: Option<[u8; 6]>,
-}
 
 /// The result of decoding one layer.
 enum Step<'a> {
@@ -25,15 +18,6 @@ enum Step<'a> {
     /// A tunnel packet and its content.
     Tunnel(Packet<'a>, TunnelPayload<'a>),
     Done(Decoded<'a>),
-}
-
-/// The content of a tunnel packet.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct TunnelPayload<'a> {
-    pub(super) kind: TunnelKind,
-    pub(super) id: u32,
-    pub(super) layer: Layer,
-    pub(super) bytes: &'a [u8],
 }
 
 pub(super) fn frame(frame: &[u8], link: LinkType) -> Result<Decoded<'_>, DecodeError> {
@@ -56,12 +40,6 @@ pub(super) fn reassembled<'a>(
 }
 
 impl Walk {
-    /// Counts one more layer.
-    pub(super) fn count_layer(&mut self) -> Result<(), DecodeError> {
-        self.layers += 1;
-        if self.layers > MAX_LAYERS { Err(DecodeError::TooDeep) } else { Ok(()) }
-    }
-
     fn run<'a>(&mut self, mut step: Step<'a>) -> Result<Decoded<'a>, DecodeError> {
         let mut carrier = None;
         loop {

@@ -1,8 +1,8 @@
 //! The accounts at which each source has recently logged in.
 
-use super::Standings;
+use super::{Realm, Standings};
 use crate::logins::{AccountName, Observer, stored_digest};
-use netguard_core::{logs::AccountService, standing::holder, time::Timestamp};
+use netguard_core::{standing::holder, time::Timestamp};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
@@ -14,17 +14,6 @@ const MAX_SOURCES: usize = 32_768;
 const MAX_ACCOUNTS: usize = 16;
 /// Number of refused users that are taken for those with which a client of a database has succeeded unseen.
 const ASSUMED_USERS: usize = 2;
-
-/// Services that have the same accounts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Realm {
-    Ssh,
-    Mail,
-    Ftp,
-    Mysql,
-    Postgresql,
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Success {
@@ -160,15 +149,4 @@ impl Success {
 
 pub(super) fn day_of(at: Timestamp) -> u64 {
     at.as_secs() / 86_400
-}
-
-impl From<AccountService> for Realm {
-    fn from(service: AccountService) -> Self {
-        match service {
-            AccountService::Smtp | AccountService::Mailbox => Self::Mail,
-            AccountService::Ftp => Self::Ftp,
-            AccountService::Mysql => Self::Mysql,
-            AccountService::Postgresql => Self::Postgresql,
-        }
-    }
 }

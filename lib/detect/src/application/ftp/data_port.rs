@@ -1,7 +1,7 @@
 //! The address to which an FTP client directs data. Ordinary clients name themselves; in a bounce attack (RFC
 //! 2577 section 3) they name another host.
 
-use super::super::dialog::strip_command;
+use super::super::command::strip_command;
 use netguard_core::net::{FIRST_USER_PORT, canonical, is_public};
 use std::net::{IpAddr, Ipv4Addr};
 

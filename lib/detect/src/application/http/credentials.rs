@@ -1,9 +1,9 @@
 //! Recognises repeated credentials in login requests without storing them.
 
-use crate::{application::dialog::with_decoded, honeytokens::HeaderCredential, logs::is_login_page};
+use crate::{application::command::with_decoded, logs::is_login_page};
 use foldhash::fast::FixedState;
 use memchr::memmem;
-use netguard_core::honeytoken::Honeytokens;
+use netguard_core::honeytoken::{Found, Honeytokens};
 use std::hash::{BuildHasher, Hash, Hasher};
 
 /// Identifies credentials without revealing them.
@@ -30,6 +30,13 @@ pub(super) fn from_authorization(value: &[u8], digests: &FixedState) -> Option<C
         let digest = truncate_digest(digests.hash_one(rest.trim_ascii()));
         Credentials { digest, in_form: false }
     })
+}
+
+/// A credential in a header of a request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HeaderCredential {
+    pub(crate) found: Found,
+    pub(crate) is_basic: bool,
 }
 
 /// Returns the honeytoken in a header for credentials, such as `Authorization`, `X-API-Key` or `Private-Token`.

@@ -1,7 +1,7 @@
 //! The fields of an HTTP request and its response.
 
-use super::Credentials;
-use crate::{application::Text, honeytokens::HeaderCredential};
+use super::{Credentials, HeaderCredential};
+use crate::application::Text;
 use netguard_core::web::{AttackSet, MetConditions};
 
 /// An HTTP request with its response. Lengths are those stated in the headers.

@@ -5,7 +5,7 @@
 
 use super::message::Message;
 use crate::{
-    application::{ApplicationProtocol, Login, dialog::user_name},
+    application::{ApplicationProtocol, Login, login::user_name},
     lanes::LaneTable,
     logins::Credential,
     packet::FiveTuple,

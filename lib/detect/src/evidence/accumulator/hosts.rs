@@ -12,7 +12,7 @@
 
 mod state;
 
-use super::{link::DHCP_SERVER, *};
+use super::*;
 use crate::{
     evidence::monitored::is_multicast,
     packet::{DhcpClient, Header},
@@ -20,6 +20,8 @@ use crate::{
 use netguard_core::subject::Service;
 use state::HostState;
 
+/// Port of DHCP servers (RFC 2131 section 4.1).
+pub(super) const DHCP_SERVER: u16 = 67;
 /// Interval at which a host is moved to the end of its lane, instead of at every packet of a flood.
 const MOVE_INTERVAL: Duration = Duration::from_secs(1);
 

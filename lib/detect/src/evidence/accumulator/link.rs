@@ -1,16 +1,13 @@
 //! Evidence from the local link: ARP messages about the owners of addresses, and DHCP clients.
 
 use super::{
-    hosts::{HostPacket, PacketKind},
+    hosts::{DHCP_SERVER, HostPacket, PacketKind},
     *,
 };
 use crate::{
     evidence::arp_claims::ForeignClaims,
     packet::{Arp, ArpOperation, DhcpClient},
 };
-
-/// Port of DHCP servers (RFC 2131 section 4.1).
-pub(super) const DHCP_SERVER: u16 = 67;
 
 impl Accumulator {
     /// Counts an ARP message: as a foreign claim, or as a search for a host.
