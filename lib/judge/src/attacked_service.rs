@@ -1,6 +1,6 @@
 //! Finds the service that a source attacked.
 
-use super::{measure::Measurement, subject::SubjectState, window::SubjectWindows};
+use super::{measure::Measurement, subject::SubjectState, subject_windows::SubjectWindows};
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
     net::{Protocol, ServicePort},

@@ -190,7 +190,7 @@ impl Balance {
         let open = u64::from(self.open_tries()[place]);
         let oldest = self.lines.remove(place);
         let age = oldest.at.begin().since(self.carried_at.begin());
-        self.carried_milli = crate::score::halved(self.carried_milli, age, HALF_LIFE)
+        self.carried_milli = crate::decay::halved(self.carried_milli, age, HALF_LIFE)
             + open * oldest.class.price().points_milli;
         self.carried_at = self.carried_at.max(oldest.at);
     }

@@ -5,9 +5,10 @@
 
 use super::{
     Judge,
+    policy_scope::ScopedKey,
     sensors::SensorEpoch,
     subject::{SubjectKey, SubjectState},
-    subject_table::{SHARDS, ScopedKey},
+    subject_table::SHARDS,
 };
 use netguard_core::{
     policy::Policy,

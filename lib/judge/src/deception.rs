@@ -6,11 +6,13 @@
 use super::{
     Exemption, Judge, JudgeOutput, Proposal, RecordContext, Warning,
     compact_time::CompactTime,
-    reason::{describe_matches, unit},
-    rulebook::{PolicyScope, Rulebook},
+    policy_scope::PolicyScope,
+    reason::unit,
+    rulebook::Rulebook,
     subject::{PastProposal, SubjectKey},
     touches::{MAX_TOUCHES, Touch, Touches},
     traits::traits_of,
+    wording::describe_matches,
 };
 use netguard_core::{
     decision::{Behaviour, Ports, Proof, Score, ScorePart, SimulationCause, Target, Verb},

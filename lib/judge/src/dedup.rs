@@ -4,6 +4,7 @@ use super::{
     BatchId, MAX_BATCHES,
     compact_time::CompactTime,
     counts::Counts,
+    sensor_history::{ALL_PORTS, PORT_BITS, SensorHistory},
     sensors::{SensorEpoch, SensorRegistry},
     sessions::{PackedSessions, Sessions},
     silent_sensors::SilentSensors,
@@ -32,9 +33,6 @@ const WIDTH: u32 = 16;
 /// An age of this number of units or more.
 const MAX_AGE: u8 = u8::MAX - 1;
 const NEVER: u8 = u8::MAX;
-/// Number of bits that distinguish failed ports.
-const PORT_BITS: u32 = 24;
-const ALL_PORTS: u32 = (1 << PORT_BITS) - 1;
 /// Up to this number of sensors are never moved to the compact form.
 const MAX_UNCOMPACTED: usize = 6;
 
@@ -157,17 +155,6 @@ fn bit_of(port: u64) -> u32 {
     1 << ((hash * u64::from(PORT_BITS)) >> 32)
 }
 
-/// The evidence that a sensor reported about a subject, in all its runs and epochs.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct SensorHistory {
-    pub(super) last: CompactTime,
-    pub(super) last_failed: CompactTime,
-    pub(super) last_login: CompactTime,
-    pub(super) sessions: Sessions,
-    /// As in [`SequenceRun`].
-    pub(super) failed_ports: u32,
-}
-
 impl SensorHistory {
     pub(super) fn of(sensor: &[SequenceRun]) -> Self {
         sensor.iter().fold(Self::default(), |sum, run| Self {
@@ -177,21 +164,6 @@ impl SensorHistory {
             sessions: sum.sessions.plus(run.sessions.into()),
             failed_ports: sum.failed_ports | run.failed_ports(),
         })
-    }
-
-    pub(super) fn failed_port_count(&self) -> u64 {
-        u64::from(self.failed_ports.count_ones())
-    }
-
-    /// Whether the ports are too many to be distinguished.
-    pub(super) fn is_scan(&self) -> bool {
-        self.failed_ports == ALL_PORTS
-    }
-
-    /// Whether more connections worked than ports failed. A port that fails repeatedly belongs to a service that is
-    /// down, not to a scan.
-    pub(super) fn is_familiar(&self) -> bool {
-        !self.is_scan() && self.sessions.working() > self.failed_port_count()
     }
 }
 

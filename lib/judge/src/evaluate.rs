@@ -13,8 +13,8 @@ use super::{
     score,
     sensors::SensorRegistry,
     subject::{PastProposal, SubjectKey, SubjectState},
+    subject_windows::SubjectWindows,
     traits::traits_of,
-    window::SubjectWindows,
 };
 use crate::reach;
 use netguard_core::{

@@ -1,7 +1,7 @@
 //! Recognises subjects that return after their eviction, with two Bloom filters that take turns. A flood of new
 //! sources replaces the whole table between two probes of a slow sweep.
 
-use super::subject_table::ScopedKey;
+use super::policy_scope::ScopedKey;
 use foldhash::quality::FixedState;
 use std::hash::BuildHasher;
 

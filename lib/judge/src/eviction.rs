@@ -4,7 +4,7 @@
 //! Comparing all subjects would take too long in one step. Only a sample is compared, chosen by the secret hash and
 //! different each time, so that in the end all subjects are treated alike.
 
-use super::{Judge, compact_time::CompactTime, subject_entry::SubjectSummary, subject_table::ScopedKey};
+use super::{Judge, compact_time::CompactTime, policy_scope::ScopedKey, subject::SubjectSummary};
 use netguard_core::time::Timestamp;
 use std::collections::BTreeMap;
 

@@ -2,11 +2,7 @@
 //!
 //! Invariant: every proposal about an address or a network has passed [`Rulebook::exemption`].
 
-use crate::{
-    Judge, RecordContext,
-    rulebook::{PolicyScope, Rulebook},
-    subject::SubjectKey,
-};
+use crate::{Judge, RecordContext, policy_scope::PolicyScope, rulebook::Rulebook, subject::SubjectKey};
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
     net::{Prefix, Publisher, is_public},

@@ -4,10 +4,12 @@ use super::{
     Exemption, Fleet,
     evaluate::measure_all,
     measure::{Measurement, PROVING_ENDPOINTS, measure_rule_matches},
-    reason::{describe_matches, rounded, unit},
-    rulebook::{PolicyScope, Rulebook},
+    policy_scope::PolicyScope,
+    reason::unit,
+    rulebook::Rulebook,
     score,
     subject::{SubjectKey, SubjectState},
+    wording::{describe_matches, rounded},
 };
 use netguard_core::{
     balance::Tries,

@@ -3,11 +3,7 @@
 //! Invariant: evidence from before a lift never counts again, whenever it arrives. Later evidence counts as that of
 //! an unknown subject does.
 
-use super::{
-    Judge,
-    subject::SubjectKey,
-    subject_table::{SHARDS, ScopedKey},
-};
+use super::{Judge, policy_scope::ScopedKey, subject::SubjectKey, subject_table::SHARDS};
 use netguard_core::{
     decision::Target,
     evidence::EvidenceRecord,

@@ -1,11 +1,7 @@
 //! Stores the reports of hundreds or thousands of sensors about one subject, so that the work for a record does not
 //! grow with their number.
 
-use super::{
-    compact_time::CompactTime,
-    dedup::{SensorHistory, SequenceRun},
-    silent_sensors,
-};
+use super::{compact_time::CompactTime, dedup::SequenceRun, sensor_history::SensorHistory, silent_sensors};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

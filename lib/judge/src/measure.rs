@@ -14,7 +14,8 @@ use super::{
     counts::Counts,
     reporters::{EvidenceFilter, ReporterSummary, ReporterView},
     sub_window::ValueSet,
-    window::{FailureCounts, SubjectWindow, SubjectWindows},
+    subject_windows::SubjectWindows,
+    window::{FailureCounts, SubjectWindow},
 };
 use netguard_core::{
     balance::EXPLAINED_TRIES,

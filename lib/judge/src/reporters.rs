@@ -3,8 +3,9 @@
 use super::{
     Arrival, BatchId, MAX_BATCHES, RecordContext,
     compact_time::CompactTime,
-    dedup::{self, MAX_RUNS_OF_ALL, RETRANSMISSION_TIME, SensorHistory, SequenceRun},
+    dedup::{self, MAX_RUNS_OF_ALL, RETRANSMISSION_TIME, SequenceRun},
     many_sensors::{ManySensors, Totals},
+    sensor_history::SensorHistory,
     sensors::{SensorEpoch, SensorRegistry},
     silent_sensors::SilentSensors,
     witness::Witness,

@@ -5,29 +5,26 @@
 //! that changes elsewhere in the policy lose no evidence. If a change moves hosts to another scope, their earlier
 //! evidence is copied to it.
 
-use super::{rings::Retention, subject::SubjectKey, support::Supporters};
+use super::{
+    policy_scope::{PolicyScope, ScopeSettings, scope_settings},
+    rings::Retention,
+    subject::SubjectKey,
+    support::Supporters,
+};
 use crate::{exemption::Intermediaries, standing::Users};
-use foldhash::quality::FixedState;
 use netguard_core::{
-    evidence::{EvidenceRecord, Fact},
+    evidence::EvidenceRecord,
     kind::{KindSet, RuleId},
     net::{Prefix, Protocol},
     policy::{Mode, Policy, Rule, SubjectType},
     rules::{RuleKey, RuleSet, RuleSubject},
-    subject::Subject,
     time::Timestamp,
 };
-use std::{collections::BTreeMap, hash::BuildHasher, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// How long a match of a rule that decides nothing by itself supports evidence of other families, at least: as long as
 /// points take to halve by default. Many of these rules have a bucket that is empty after a second.
 const SUPPORT_WINDOW: Duration = Duration::from_secs(300);
-
-/// Identifies the rules that apply to a record: 0 for those of the whole fleet.
-#[derive(
-    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
-)]
-pub(super) struct PolicyScope(u64);
 
 /// Built-in rules by the subjects that they judge: sources; services over TCP; over UDP and other protocols; over ICMP;
 /// addresses claimed by ARP; the load of a host; and hosts by the failures of all sources.
@@ -36,26 +33,6 @@ struct RulesBySubject {
     lists: [Vec<Rule>; 7],
     /// The settings that apply to rules of packs as well.
     settings: ScopeSettings,
-}
-
-/// The settings that identify a scope.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-struct ScopeSettings {
-    /// The name of a host group.
-    group: Option<String>,
-    /// The kinds that are suppressed for its hosts.
-    suppressed: KindSet,
-    /// Whether the evidence has [`Fact::Gateway`]. It must not add to what the source does elsewhere.
-    is_of_gateway: bool,
-}
-
-impl PolicyScope {
-    fn of(settings: &ScopeSettings) -> Self {
-        if *settings == ScopeSettings::default() {
-            return Self::default();
-        }
-        Self(FixedState::with_seed(0).hash_one(settings).max(1))
-    }
 }
 
 #[derive(Debug, Default)]
@@ -236,33 +213,6 @@ fn retention(policy: &Policy, packs: &RuleSet) -> Retention {
     }
     retention.matches = retention.matches.max(retention.everything).max(SUPPORT_WINDOW);
     retention
-}
-
-/// Returns the settings that identify the scope of a record.
-fn scope_settings(policy: &Policy, record: &EvidenceRecord) -> ScopeSettings {
-    let is_of_gateway = record.counters.get(Fact::Gateway) > 0;
-    if policy.groups.is_empty() && policy.suppressions.is_empty() {
-        return ScopeSettings { is_of_gateway, ..ScopeSettings::default() };
-    }
-    let (source, hosts) = match &record.subject {
-        Subject::Source(address) => (Some(*address), record.destinations.as_slice()),
-        Subject::Service(service) => (None, std::slice::from_ref(&service.address)),
-        Subject::Network(network) => (Some(network.address()), record.destinations.as_slice()),
-        Subject::Account(_) | Subject::Host(_) => (None, record.destinations.as_slice()),
-    };
-    let is_of = |group: &netguard_core::policy::HostGroup| {
-        !hosts.is_empty() && hosts.iter().all(|host| group.contains(*host))
-    };
-    let group = policy.groups.iter().find(|(_, group)| is_of(group)).map(|(name, _)| name.clone());
-    let suppressed = policy
-        .suppressions
-        .iter()
-        .filter(|suppression| !suppression.targets.is_empty() && suppression.matches_targets(hosts))
-        .filter(|suppression| {
-            source.map_or(suppression.sources.is_empty(), |source| suppression.matches_source(source))
-        })
-        .fold(KindSet::EMPTY, |set, suppression| set.union(suppression.kinds()));
-    ScopeSettings { group, suppressed, is_of_gateway }
 }
 
 impl RulesBySubject {

@@ -1,6 +1,6 @@
 //! Remembers with one byte each the sensors that reported a subject a while ago, if they are many.
 
-use super::{compact_time::CompactTime, dedup::SensorHistory, sessions::Sessions};
+use super::{compact_time::CompactTime, sensor_history::SensorHistory, sessions::Sessions};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

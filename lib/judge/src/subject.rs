@@ -15,7 +15,6 @@ use super::{
     reporters::Reporters,
     rings::{Retention, Rings},
     sample_flows::SampleFlows,
-    subject_entry::{SubjectEntry, SubjectSummary},
     suspects::Suspect,
     timed_matches::TimedMatches,
     touches::Touches,
@@ -167,6 +166,20 @@ pub(super) struct RareState {
     pub(super) counted_until: CompactTime,
     /// For an IPv4 /24: its addresses that count for or against it.
     pub(super) suspects: BTreeMap<IpAddr, Suspect>,
+}
+
+/// The values on which eviction depends. They can be read without decompressing the state.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub(super) struct SubjectSummary {
+    /// Until when a proposed decision is in force.
+    pub(super) decided_until: Timestamp,
+    /// The sensor that reported the subject, if there is only one.
+    pub(super) sole_sensor: Option<usize>,
+    /// Whether the source fails at many hosts that are familiar with it.
+    pub(super) is_monitoring: bool,
+    /// Points as a power of two.
+    pub(super) points_log2: u32,
+    pub(super) last: CompactTime,
 }
 
 static EMPTY_RARE_STATE: RareState = RareState {
@@ -405,8 +418,8 @@ impl SubjectState {
             && balances.all().is_empty()
     }
 
-    /// Computes the approximate memory of the subject, and adds the difference to the previous value to `bytes`.
-    pub(super) fn update_weight(&mut self, bytes: &mut usize) {
+    /// Returns the approximate memory of the state in bytes, without its entry in the table.
+    pub(super) fn memory(&self) -> usize {
         let rare = self.rare.as_ref().map_or(0, |rare| {
             size_of::<RareState>()
                 + rare.proposed.capacity() * size_of::<PastProposal>()
@@ -428,15 +441,12 @@ impl SubjectState {
                 + rare.matches.weight()
                 + rare.suspects.len() * Suspect::BYTES
         });
-        let weight = SubjectEntry::BYTES
-            + size_of::<Self>()
+        size_of::<Self>()
             + self.rings.weight()
             + self.reporters.weight()
             + self.carried.capacity() * size_of::<CarriedPoints>()
             + self.flows.weight()
-            + rare;
-        *bytes = bytes.saturating_sub(self.weight()).saturating_add(weight);
-        self.set_weight(weight);
+            + rare
     }
 
     /// Returns the state with this weight.
@@ -445,7 +455,7 @@ impl SubjectState {
         self
     }
 
-    fn set_weight(&mut self, weight: usize) {
+    pub(super) fn set_weight(&mut self, weight: usize) {
         self.weight = u32::try_from(weight).unwrap_or(u32::MAX);
     }
 

@@ -6,12 +6,11 @@
 use super::{
     compact_time::CompactTime,
     dedup::RETRANSMISSION_TIME,
+    policy_scope::ScopedKey,
     rings::Retention,
-    subject::{SubjectKey, SubjectState},
-    subject_table::ScopedKey,
+    subject::{SubjectKey, SubjectState, SubjectSummary},
 };
 use netguard_core::time::Timestamp;
-use serde::{Deserialize, Serialize};
 use std::{borrow::Cow, time::Duration};
 
 /// How long a compressed subject is left alone before it is aged again. Must not exceed the extra time for which a
@@ -29,20 +28,6 @@ pub(super) struct SubjectEntry {
     next_check: CompactTime,
     /// The stamp that the table had when the state was last changed.
     pub(super) stamp: u32,
-}
-
-/// The values on which eviction depends. They can be read without decompressing the state.
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-pub(super) struct SubjectSummary {
-    /// Until when a proposed decision is in force.
-    pub(super) decided_until: Timestamp,
-    /// The sensor that reported the subject, if there is only one.
-    pub(super) sole_sensor: Option<usize>,
-    /// Whether the source fails at many hosts that are familiar with it.
-    pub(super) is_monitoring: bool,
-    /// Points as a power of two.
-    pub(super) points_log2: u32,
-    pub(super) last: CompactTime,
 }
 
 impl SubjectEntry {
@@ -118,6 +103,15 @@ impl SubjectEntry {
     }
 }
 
+impl SubjectState {
+    /// Computes the approximate memory of the subject, and adds the difference to the previous value to `bytes`.
+    pub(super) fn update_weight(&mut self, bytes: &mut usize) {
+        let weight = SubjectEntry::BYTES + self.memory();
+        *bytes = bytes.saturating_sub(self.weight()).saturating_add(weight);
+        self.set_weight(weight);
+    }
+}
+
 fn weight_of(packed: &[u8]) -> usize {
     SubjectEntry::BYTES + packed.len()
 }
@@ -132,7 +126,7 @@ fn decompress_state(packed: &[u8]) -> SubjectState {
 mod tests {
     use super::{
         super::{
-            Arrival, Fleet, RecordContext, counts::Counts, rulebook::PolicyScope, sensors::SensorRegistry,
+            Arrival, Fleet, RecordContext, counts::Counts, policy_scope::PolicyScope, sensors::SensorRegistry,
         },
         *,
     };

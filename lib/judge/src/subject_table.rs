@@ -1,9 +1,9 @@
 //! The table of subjects, split into many small tables, so that none takes long to grow, to age or to search.
 
 use super::{
-    rulebook::PolicyScope,
-    subject::{SubjectKey, SubjectState},
-    subject_entry::{SubjectEntry, SubjectSummary},
+    policy_scope::{PolicyScope, ScopedKey},
+    subject::{SubjectState, SubjectSummary},
+    subject_entry::SubjectEntry,
 };
 use foldhash::quality::FixedState;
 use hashbrown::{HashTable, hash_table::Entry};
@@ -11,9 +11,6 @@ use std::{borrow::Cow, hash::BuildHasher};
 
 /// Number of shards. With the maximum number of subjects, each has some eight hundred.
 pub(super) const SHARDS: usize = 256;
-
-/// A subject's key, and the scope of the policy under which it is judged.
-pub(super) type ScopedKey = (PolicyScope, SubjectKey);
 
 type Shard = HashTable<SubjectEntry>;
 
@@ -148,6 +145,7 @@ impl SubjectTable {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::subject::SubjectKey;
     use std::{
         collections::BTreeSet,
         net::{IpAddr, Ipv4Addr},

@@ -4,12 +4,11 @@ use super::{
     compact_time::CompactTime,
     counts::{Counts, StandaloneCounts},
     reporters::{EvidenceFilter, ReporterSummary, ReporterView},
-    rings::Rings,
     sub_window::{FIRST_EPHEMERAL_PORT, SubWindow, ValueSet},
     values::CompactDistinct,
 };
 use netguard_core::{evidence::Fact, rules::RuleKey, time::Timestamp};
-use std::{cell::Cell, time::Duration};
+use std::cell::Cell;
 
 /// All evidence within one window.
 #[derive(Debug)]
@@ -24,7 +23,7 @@ pub(super) struct SubjectWindow<'a> {
     standalone: StandaloneCounts,
     /// All sub-windows, including older ones.
     slots: &'a [SubWindow],
-    sub_windows: usize,
+    pub(super) sub_windows: usize,
     has_values: bool,
     /// Results that were already computed.
     ports: Cell<Option<u64>>,
@@ -34,56 +33,6 @@ pub(super) struct SubjectWindow<'a> {
     busiest: Cell<Option<FailureCounts>>,
     /// As above, for each [`EvidenceFilter`].
     reporters: [Cell<Option<ReporterSummary>>; 3],
-}
-
-/// The windows of one subject at one moment. Each is added up once, however many rules use it.
-#[derive(Debug)]
-pub(super) struct SubjectWindows<'a> {
-    now: Timestamp,
-    rings: &'a Rings,
-    of_source: bool,
-    computed: Vec<(Duration, SubjectWindow<'a>)>,
-    /// Windows of up to a day, in which only failures are stored.
-    long_term: Vec<(Duration, SubjectWindow<'a>)>,
-    /// All evidence. What is absent here is absent in every window.
-    pub(super) all: SubjectWindow<'a>,
-}
-
-impl<'a> SubjectWindows<'a> {
-    pub(super) fn new(rings: &'a Rings, of_source: bool, now: Timestamp) -> Self {
-        Self { now, rings, of_source, computed: Vec::new(), long_term: Vec::new(), all: rings.everything() }
-    }
-
-    pub(super) fn of(&mut self, window: Duration) -> &SubjectWindow<'a> {
-        let at = self.computed.iter().position(|(known, _)| *known == window).unwrap_or_else(|| {
-            let mut found = self.rings.window(self.now, window, self.of_source, false);
-            // Windows with the same sub-windows have the same values.
-            if let Some((_, known)) =
-                self.computed.iter().find(|(_, known)| known.sub_windows == found.sub_windows)
-            {
-                found.copy_results_of(known);
-            }
-            self.computed.push((window, found));
-            self.computed.len() - 1
-        });
-        &self.computed[at].1
-    }
-
-    /// Whether there is evidence older than this.
-    pub(super) fn has_older_than(&self, age: Duration) -> bool {
-        let since = CompactTime::of(self.now.saturating_sub(age));
-        self.all.slots().any(|slot| slot.begin < since)
-    }
-
-    /// Returns a window of up to a day, which contains only failures.
-    pub(super) fn long_term(&mut self, window: Duration) -> &SubjectWindow<'a> {
-        let at = self.long_term.iter().position(|(known, _)| *known == window).unwrap_or_else(|| {
-            let found = self.rings.window(self.now, window, self.of_source, true);
-            self.long_term.push((window, found));
-            self.long_term.len() - 1
-        });
-        &self.long_term[at].1
-    }
 }
 
 /// Failed ports and hosts, and the number of failures.
@@ -124,12 +73,12 @@ impl<'a> SubjectWindow<'a> {
         found
     }
 
-    fn slots(&self) -> impl Iterator<Item = &'a SubWindow> {
+    pub(super) fn slots(&self) -> impl Iterator<Item = &'a SubWindow> {
         let since = self.since;
         self.slots.iter().filter(move |slot| slot.begin >= since)
     }
 
-    fn copy_results_of(&mut self, other: &Self) {
+    pub(super) fn copy_results_of(&mut self, other: &Self) {
         self.ports = other.ports.clone();
         self.hosts = other.hosts.clone();
         self.touched = other.touched.clone();

@@ -1,7 +1,10 @@
 //! What a balance amounts to at one moment, as a number and in words.
 
 use super::{Balance, Line};
-use crate::{reason::rounded, score::halved};
+use crate::{
+    decay::halved,
+    wording::{describe_matches, rounded},
+};
 use netguard_core::{
     balance::{CREDIT, Class, Counts, Tries, format_points},
     decision::Ports,
@@ -122,7 +125,7 @@ impl Statement {
     pub(crate) fn summary(&self) -> String {
         let total = self.open_lines().map(|(_, open)| u64::from(open)).sum();
         let unit = if self.balance.tries == Tries::Logins { "refused logins" } else { "web probes" };
-        format!("{} worth {} points", crate::reason::describe_matches(total, unit, 0), self.points())
+        format!("{} worth {} points", describe_matches(total, unit, 0), self.points())
     }
 
     pub(crate) fn heading(&self) -> String {

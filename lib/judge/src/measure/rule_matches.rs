@@ -4,11 +4,12 @@
 use super::Measurement;
 use crate::{
     compact_time::CompactTime,
+    policy_scope::PolicyScope,
     reporters::{EvidenceFilter, ReporterView},
-    rulebook::{PolicyScope, Rulebook},
+    rulebook::Rulebook,
     subject::{SubjectKey, SubjectState},
+    subject_windows::SubjectWindows,
     timed_matches::MatchesOfRule,
-    window::SubjectWindows,
 };
 use netguard_core::{
     decision::Ports,
