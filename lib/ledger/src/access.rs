@@ -2,7 +2,11 @@
 //!
 //! Invariant: the addresses of a source change in one step, although they arrive in several commands.
 
-use crate::{Ledger, Outcome, Refusal, apply::Context, names::AllowedName};
+use crate::{
+    Ledger, Outcome, Refusal,
+    context::{Context, bad},
+    names::AllowedName,
+};
 use netguard_core::{
     content::ContentDigest,
     decision::{Decision, Origin, Ports},
@@ -135,10 +139,6 @@ impl Access {
             self.ranges.iter().map(|(source, it)| (source.clone(), it.addresses.clone())).collect(),
         ))
     }
-}
-
-pub(crate) fn bad(what: &str, takes: &str) -> Refusal {
-    Refusal::BadValue { what: what.to_owned(), takes: takes.to_owned() }
 }
 
 impl Ledger {

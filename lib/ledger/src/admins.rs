@@ -4,7 +4,7 @@
 //! renewed certificate is known only if the previous one was, so that nobody can exchange an unknown certificate for a
 //! known one.
 
-use super::{Ledger, Outcome, Refusal, apply::Context};
+use super::{Ledger, Outcome, Refusal, context::Context};
 use netguard_core::{identity::Role, time::Timestamp};
 use rpds::RedBlackTreeMapSync;
 use serde::Serialize;

@@ -2,10 +2,10 @@
 
 use super::{
     Actor, Applicant, Ledger, Outcome, Refusal, SensorLocation, TokenId,
-    apply::{Context, check_name},
+    context::{Context, check_name},
     departures::Departed,
-    networks::LocationIndex,
-    state::Expiry,
+    expiry::Expiry,
+    sensor_location::LocationIndex,
 };
 use netguard_core::{
     identity::{Role, Token, TokenState, is_name},
@@ -126,7 +126,7 @@ impl Registry {
             if let Some(end) = agent.last_expiry() {
                 self.by_end.insert_mut((end, agent.role, agent.id.clone()));
             }
-            self.places.add(agent);
+            self.places.add(&agent.id, agent.place.as_ref());
         }
     }
 
@@ -137,7 +137,7 @@ impl Registry {
             return self.departed.insert(agent);
         }
         self.sensors += usize::from(agent.counts_as_sensor());
-        self.places.add(&agent);
+        self.places.add(&agent.id, agent.place.as_ref());
         if let Some(end) = agent.last_expiry() {
             self.by_end.insert_mut((end, agent.role, agent.id.clone()));
         }
@@ -149,7 +149,7 @@ impl Registry {
         self.departed.remove(&key);
         let Some(agent) = self.agents.get(&key) else { return };
         self.sensors -= usize::from(agent.counts_as_sensor());
-        self.places.remove(agent);
+        self.places.remove(&agent.id, agent.place.as_ref());
         if let Some(end) = agent.last_expiry() {
             self.by_end.remove_mut(&(end, role, key.1.clone()));
         }

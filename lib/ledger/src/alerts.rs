@@ -6,7 +6,7 @@
 //! The same command records the messages about new alerts as being sent. So the relay can send them at once, without
 //! another command.
 
-use super::{Ledger, Outcome, Refusal, apply::Context, clock::ClockStep};
+use super::{Ledger, Outcome, Refusal, clock::ClockStep, context::Context};
 use netguard_core::{
     alert::{
         Alert, AlertChange, AlertId, Alerts, DueMessage, MAX_MESSAGE_ALERTS, MAX_SILENCE, MAX_SILENCES,

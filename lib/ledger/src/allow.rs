@@ -1,6 +1,6 @@
 //! Adds many entries to the allowlist with one command.
 
-use super::{EndReason, Ledger, Outcome, Refusal, apply::Context};
+use super::{EndReason, Ledger, Outcome, Refusal, context::Context};
 use netguard_core::{net::Prefix, time::Timestamp};
 use serde::Serialize;
 

@@ -1,6 +1,6 @@
 //! The operator's allowlist, and the addresses that hosts need.
 
-use super::{AllowEntry, Change, EndReason, Ledger, Outcome, Refusal, apply::Context, state::Expiry};
+use super::{AllowEntry, Change, EndReason, Ledger, Outcome, Refusal, context::Context, expiry::Expiry};
 use netguard_core::{
     decision::DecisionId,
     net::{NeverBlockEntry, Prefix},

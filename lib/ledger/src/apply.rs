@@ -1,58 +1,23 @@
 //! Applies the commands of the log to the ledger.
 
 use super::{
-    Actor, AllowEntry, AllowlistEntry, Applied, Change, Command, EndReason, Ledger, Outcome, Refusal,
-    Request, TokenState, allowlist::check_never_block, audit::outcome_text, state::Expiry,
+    Actor, AllowEntry, Applied, Change, Command, EndReason, Ledger, Outcome, Refusal, Request, TokenState,
+    allowlist::check_never_block,
+    audit::outcome_text,
+    context::{Context, check_name},
+    expiry::Expiry,
 };
 use crate::BouncerScope;
 use netguard_core::{
     decision::{Origin, Verb},
-    identity::{NAME_FORM, is_name},
-    net::{NeverBlockEntry, Prefix, PrefixMap},
+    net::{NeverBlockEntry, Prefix},
     time::Timestamp,
-    trace::TraceParent,
 };
 
-/// Longest reason or description, in bytes: a line or two of text.
-const MAX_TEXT_LEN: usize = 512;
 /// Maximum number of entries that one step of an expiry or a revert ends, so that it holds up no other command for
 /// long. The leader repeats the command for the rest.
 pub const MAX_STEP: usize = 1_000;
 const MAX_EXPIRED_BEFORE_VERSION_7: usize = 10_000;
-
-/// The context in which a command is applied.
-#[derive(Debug)]
-pub(super) struct Context<'a> {
-    pub(super) now: Timestamp,
-    pub(super) actor: &'a Actor,
-    pub(super) trace: &'a TraceParent,
-    /// The revision of the changes, if there are any.
-    pub(super) revision: u64,
-    pub(super) changes: Vec<Change>,
-    /// Text of the audit entry in addition to the outcome.
-    pub(super) audit_note: Option<String>,
-    pub(super) earlier_allowlist: PrefixMap<AllowlistEntry>,
-}
-
-impl Context<'_> {
-    pub(super) fn check_text(&self, what: &str, text: &str) -> Result<(), Refusal> {
-        if text.len() > MAX_TEXT_LEN || text.chars().any(char::is_control) {
-            return Err(Refusal::BadValue {
-                what: what.to_owned(),
-                takes: format!("at most {MAX_TEXT_LEN} bytes without control characters"),
-            });
-        }
-        Ok(())
-    }
-}
-
-/// Checks that a text has the form of a name. `what` is its meaning, for the message.
-pub(super) fn check_name(what: &str, name: &str) -> Result<(), Refusal> {
-    if is_name(name) {
-        return Ok(());
-    }
-    Err(Refusal::BadValue { what: what.to_owned(), takes: NAME_FORM.to_owned() })
-}
 
 impl Ledger {
     /// Applies an entry of the log. If the request was applied before, returns its first outcome and changes

@@ -5,7 +5,7 @@
 //! certificates are renewed. In the third, coordinators present new certificates to agents. Then the old authorities
 //! are withdrawn. So no peer is ever presented a certificate of an authority that it does not trust yet.
 
-use super::{Agent, Ledger, Outcome, RENEWAL_GRACE, Refusal, apply::Context};
+use super::{Agent, Ledger, Outcome, RENEWAL_GRACE, Refusal, context::Context};
 use netguard_core::{identity::Role, shard::NodeId, time::Timestamp};
 use rpds::RedBlackTreeMapSync;
 use serde::Serialize;

@@ -3,7 +3,7 @@
 //! This program never trips it. It applies the commands of older coordinators and of old logs as those did, so that all
 //! replicas agree. Version 8 has no breaker.
 
-use super::{Change, Command, Ledger, Outcome, Refusal, apply::Context};
+use super::{Change, Command, Ledger, Outcome, Refusal, context::Context};
 use netguard_core::{
     identity::{Role, is_name},
     time::Timestamp,

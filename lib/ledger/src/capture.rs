@@ -1,6 +1,6 @@
 //! The sensors whose capture an owner has paused. Since version 5. Invariant: every pause ends by itself.
 
-use super::{Ledger, Outcome, Refusal, apply::Context, clock::ClockStep};
+use super::{Ledger, Outcome, Refusal, clock::ClockStep, context::Context};
 use netguard_core::{
     identity::Role,
     time::{Timestamp, format_duration},

@@ -1,6 +1,6 @@
 //! The channels for alerts that people have added, with their credentials. Since version 7.
 
-use super::{Ledger, Outcome, Refusal, apply::Context};
+use super::{Ledger, Outcome, Refusal, context::Context};
 use netguard_core::alert::{AddedChannel, BadChannel, MAX_CHANNELS};
 use rpds::RedBlackTreeMapSync;
 

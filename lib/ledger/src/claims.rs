@@ -6,7 +6,7 @@
 //! with several claims have an entry in [`Claims`]; the single claim of any other decision, as of all that
 //! NetGuard 0.1.0 stored, is derived from the decision.
 
-use super::{EndReason, Ledger, Outcome, Refusal, apply::Context, clock::ClockStep, state::Expiry};
+use super::{EndReason, Ledger, Outcome, Refusal, clock::ClockStep, context::Context, expiry::Expiry};
 use netguard_core::{
     decision::{Claim, Decision, DecisionId, MAX_CLAIMS, MAX_KINDS, MERGED_CLAIMS, Origin},
     time::Timestamp,

@@ -3,7 +3,7 @@
 //! Invariant: everything that expires has as much time left after the clock was set as before. An expiry that
 //! people gave as a date keeps that date, unless it would be over at once.
 
-use super::{Ledger, Outcome, TokenState, apply::Context};
+use super::{Ledger, Outcome, TokenState, context::Context};
 use netguard_core::{net::Prefix, time::Timestamp};
 use std::time::Duration;
 

@@ -5,8 +5,8 @@
 
 use super::{
     Ledger, Outcome, Refusal,
-    apply::{Context, check_name},
     clock::ClockStep,
+    context::{Context, check_name},
 };
 use netguard_core::{
     content::{

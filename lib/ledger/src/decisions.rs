@@ -1,9 +1,8 @@
 //! Live and ended decisions.
 
 use super::{
-    Change, Claim, Entry, Ledger, LedgerError, Outcome, Refusal, SetDigest, apply::Context,
+    Change, Claim, Entry, Ledger, LedgerError, Outcome, Refusal, SetDigest, context::Context, expiry::Expiry,
     import::RequestedDecision, propose::is_report_only, request_cache::MAX_CACHED_DECISIONS, room::Evictable,
-    state::Expiry,
 };
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Ports, Target, Verb},

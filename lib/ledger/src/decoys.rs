@@ -2,7 +2,7 @@
 
 use super::{
     Ledger, Outcome, Refusal,
-    apply::{Context, check_name},
+    context::{Context, check_name},
 };
 use netguard_core::{
     decoy::PROTOCOLS,

@@ -3,7 +3,7 @@
 //! Invariants: such an agent is in no list, count or limit of the registry, and owns no address. It keeps its identity
 //! while its certificate can be renewed, so that leaving locks no host out and ends no revocation.
 
-use super::{Agent, Ledger, Outcome, apply::Context};
+use super::{Agent, Ledger, Outcome, context::Context};
 use netguard_core::{identity::Role, time::Timestamp};
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 

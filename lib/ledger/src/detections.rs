@@ -1,7 +1,7 @@
 //! Detections about accounts, named hosts and wide networks. No firewall can act on these, so they are reported and
 //! listed, and never become decisions.
 
-use super::{Ledger, Outcome, apply::Context};
+use super::{Ledger, Outcome, context::Context};
 use netguard_core::{
     decision::{Detection, MAX_DETECTION_SOURCES, MAX_KINDS, MAX_SENSORS},
     escape::beginning,

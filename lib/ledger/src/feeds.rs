@@ -11,9 +11,8 @@ pub use command::{FeedCommand, FeedOutcome, FetchResult};
 
 use super::{
     Ledger, Outcome, Refusal,
-    access::bad,
-    apply::{Context, check_name},
     clock::ClockStep,
+    context::{Context, bad, check_name},
 };
 use netguard_core::{
     content::{MAX_CONTENT_TOTAL, MAX_CONTENTS},

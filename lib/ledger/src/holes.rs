@@ -2,7 +2,7 @@
 //!
 //! Invariant: holes are not stored. They follow from the allowlist, so one closes when its entry ends.
 
-use super::{Change, Ledger, apply::Context};
+use super::{Change, Ledger, context::Context};
 use netguard_core::{
     decision::{Decision, DecisionId, Verb},
     net::Prefix,

@@ -5,7 +5,7 @@
 
 use super::{
     Actor, Agent, CountedToken, Join, Ledger, MAX_AGENTS, Outcome, RENEWAL_GRACE, Refusal, TokenId,
-    apply::{Context, check_name},
+    context::{Context, check_name},
 };
 use netguard_core::{identity::Role, policy::Labels, time::Timestamp};
 use rpds::RedBlackTreeMapSync;

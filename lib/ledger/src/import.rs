@@ -1,6 +1,6 @@
 //! Blocklists from other systems.
 
-use super::{Claim, EndReason, Ledger, Outcome, Refusal, apply::Context, room::Rank};
+use super::{Claim, EndReason, Ledger, Outcome, Refusal, context::Context, room::Rank};
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Ports, Proof, Score, Target, Verb},
     kind::Kind,

@@ -3,7 +3,7 @@
 //! Invariants: a host spends one use, whatever the number of its agents and attempts. A token without a name enrols no
 //! agent under a name that a sensor, responder or decoy of another machine has.
 
-use super::{Agent, Ledger, MAX_AGENTS, Outcome, Refusal, Token, TokenId, TokenState, apply::Context};
+use super::{Agent, Ledger, MAX_AGENTS, Outcome, Refusal, Token, TokenId, TokenState, context::Context};
 use netguard_core::{
     identity::{Role, TokenUses},
     time::Timestamp,

@@ -29,10 +29,12 @@ mod claims;
 mod clock;
 mod command;
 mod content;
+mod context;
 mod decisions;
 mod decoys;
 mod departures;
 mod detections;
+mod expiry;
 mod feeds;
 mod forgotten;
 mod holes;
@@ -57,6 +59,7 @@ mod request_cache;
 mod revocations;
 mod rollouts;
 mod room;
+mod sensor_location;
 mod share;
 mod state;
 pub mod stored;
@@ -102,7 +105,6 @@ pub use netguard_core::{
     request_id::RequestId,
     rollout::{MAX_CANARIES, MAX_PENDING_ROLLOUTS},
 };
-pub use networks::{MAX_OWN_NETWORKS, ReportedNetworks, SensorLocation};
 pub use offences::MAX_OFFENDERS;
 pub use people_changes::{
     MAX_API_TOKEN_TTL, MAX_LINK_TTL, MAX_USES, NewLink, NewSession, PeopleCommand, RefusedSignIn, SecretUse,
@@ -120,5 +122,6 @@ pub use removals::{MAX_REMOVALS, Removal};
 pub use request_cache::MAX_CACHED_REQUESTS;
 pub use rollouts::MAX_PAST_ROLLOUTS;
 pub use room::{DecisionRoom, MAX_DECISIONS};
+pub use sensor_location::{MAX_OWN_NETWORKS, ReportedNetworks, SensorLocation};
 pub use state::{Ledger, LedgerError};
 pub use version::{NEWEST_VERSION, OLDEST_VERSION, PREVIOUS_VERSION};

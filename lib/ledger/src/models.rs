@@ -13,7 +13,7 @@ pub use version::{
     ModelDrift, ModelFigures, ModelState, ModelThreshold, ModelVersion, ShadowPhase, TrainingRequest,
 };
 
-use super::{Ledger, Outcome, Refusal, apply::Context, clock::ClockStep};
+use super::{Ledger, Outcome, Refusal, clock::ClockStep, context::Context};
 use netguard_core::{
     content::{MAX_CONTENTS, MODEL, SHADOW_MODEL, WantedContent},
     escape::beginning,

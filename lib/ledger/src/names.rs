@@ -1,6 +1,9 @@
 //! DNS names on the allowlist. Their addresses are the never-block entries of one owner. Since version 6.
 
-use crate::{Ledger, MAX_NEVER_BLOCK_PER_OWNER, Outcome, Refusal, access::bad, apply::Context};
+use crate::{
+    Ledger, MAX_NEVER_BLOCK_PER_OWNER, Outcome, Refusal,
+    context::{Context, bad},
+};
 use netguard_core::{
     net::{NeverBlockEntry, Prefix},
     time::Timestamp,

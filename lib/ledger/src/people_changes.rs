@@ -9,8 +9,8 @@ mod second_factor;
 
 use super::{
     Ledger, Outcome, Refusal,
-    apply::{Context, check_name},
     clock::ClockStep,
+    context::{Context, check_name},
 };
 use crate::people::{
     Account, ApiToken, CodeProof, MAX_API_TOKENS_OF_PERSON, MAX_BROWSERS, MAX_PEOPLE, People, Person,

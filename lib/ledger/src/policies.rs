@@ -1,6 +1,6 @@
 //! The versions of the policy.
 
-use super::{Change, Command, Ledger, Outcome, Refusal, apply::Context};
+use super::{Change, Command, Ledger, Outcome, Refusal, context::Context};
 use netguard_core::{
     identity::Role,
     policy::{GroupMembers, HostGroup, Policy},

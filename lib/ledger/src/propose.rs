@@ -1,6 +1,6 @@
 //! Decides whether a decision of the judge is made, and whether it is enforced.
 
-use super::{Claim, EndReason, Ledger, Outcome, Refusal, apply::Context, quotas::Reach, room::Rank};
+use super::{Claim, EndReason, Ledger, Outcome, Refusal, context::Context, quotas::Reach, room::Rank};
 use netguard_core::{
     decision::{
         Behaviour, Budget, Decision, MAX_KINDS, MAX_SAMPLE_FLOWS, MAX_SENSORS, Origin, Proof,

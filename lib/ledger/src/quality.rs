@@ -1,6 +1,6 @@
 //! How good detection was on each day. Since version 5. Invariant: a figure without a case is absent.
 
-use super::{AlertCommand, Ledger, Outcome, Refusal, apply::Context};
+use super::{AlertCommand, Ledger, Outcome, Refusal, context::Context};
 use netguard_core::{
     alert::{AlertId, Verdict},
     time::Timestamp,

@@ -4,7 +4,7 @@
 //! the source. Beyond the witness's quota, a proven source is stopped on the witness's own host only, by a rollout with
 //! that host as its canary: a confinement. So a stolen sensor harms few, and an honest one stays protected.
 
-use super::{Ledger, apply::Context};
+use super::{Ledger, context::Context};
 use netguard_core::{
     decision::{Budget, Decision, DecisionId, Origin, SimulationCause},
     identity::Role,

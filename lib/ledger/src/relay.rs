@@ -6,8 +6,8 @@
 
 use super::{
     Ledger, Outcome, Refusal,
-    apply::{Context, check_name},
     clock::ClockStep,
+    context::{Context, check_name},
 };
 use netguard_core::{escape::beginning, identity::is_name, output::OutputActivity, time::Timestamp};
 use rpds::RedBlackTreeMapSync;

@@ -1,7 +1,7 @@
 //! Large changes that are enforced on a few hosts first.
 
 use super::{
-    Change, EndReason, Ledger, MAX_STEP, Outcome, Refusal, apply::Context, clock::ClockStep,
+    Change, EndReason, Ledger, MAX_STEP, Outcome, Refusal, clock::ClockStep, context::Context,
     decisions::Decisions,
 };
 use netguard_core::{

@@ -4,7 +4,7 @@
 //! new decision evicts one of a lower [`Rank`]. Those of admins and imports, and enforced ones about proven
 //! sources, are never evicted.
 
-use super::{EndReason, Ledger, Refusal, apply::Context};
+use super::{EndReason, Ledger, Refusal, context::Context};
 use netguard_core::{
     decision::{Budget, Decision, DecisionId, Origin},
     time::Timestamp,

@@ -14,6 +14,7 @@ use super::{
     decisions::Decisions,
     decoys::Decoys,
     detections::Detections,
+    expiry::Expiry,
     feeds::Feeds,
     models::Models,
     offences::Offences,
@@ -135,16 +136,6 @@ impl Default for Derived {
             share: AddressShare::default(),
         }
     }
-}
-
-/// Something that expires.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Expiry {
-    Decision(DecisionId),
-    /// The displayed claim on a decision that has others.
-    Claim(DecisionId),
-    Allowlist(Prefix),
-    Token(TokenId),
 }
 
 impl Ledger {

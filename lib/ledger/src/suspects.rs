@@ -1,6 +1,6 @@
 //! The signs that hosts are compromised, and what admins expect of hosts. Since version 6.
 
-use crate::{Ledger, Outcome, Refusal, apply::Context};
+use crate::{Ledger, Outcome, Refusal, context::Context};
 use netguard_core::{
     alert::{Alert, AlertId, Concern, Verdict},
     decision::Detection,

@@ -2,8 +2,8 @@
 
 use super::bad;
 use crate::{
-    EndReason, Import, ImportEntry, Ledger, MAX_IMPORT, Outcome, Refusal, apply::Context,
-    claims::show_longest,
+    EndReason, Import, ImportEntry, Ledger, MAX_IMPORT, Outcome, Refusal, claims::show_longest,
+    context::Context,
 };
 use netguard_core::{
     decision::{Claim, DecisionId, Origin, Ports, Verb},
