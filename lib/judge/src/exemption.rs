@@ -4,50 +4,22 @@
 
 use crate::{
     Judge, RecordContext,
+    intermediaries::{Exemption, FleetHosts},
     measure::Measurement,
-    rulebook::{PolicyScope, Rulebook},
+    policy_scope::PolicyScope,
+    rulebook::Rulebook,
     subject::SubjectKey,
 };
 use netguard_core::{
-    evidence::{EvidenceRecord, Fact},
-    net::{Prefix, Publisher, is_public},
+    evidence::Fact,
+    net::{Prefix, Publisher},
     policy::{Family, Measure, Policy, SubjectType},
-    time::Timestamp,
 };
-use std::{collections::BTreeMap, fmt::Debug, net::IpAddr, sync::Arc, time::Duration};
+use std::{net::IpAddr, sync::Arc};
 
-/// Most intermediaries that a judge remembers, at some 50 bytes each. Each record names its own source again.
-const MAX_REPORTED: usize = 1 << 18;
-/// Sensors announce the inside sources that they serve every hour.
-const REMEMBERED_FOR: Duration = Duration::from_secs(86_400);
-const SWEEP_EVERY: Duration = Duration::from_secs(3_600);
-/// Number of the intermediaries in a network among which the widest exemption is sought.
-const COMPARED: usize = 64;
 /// A balancer's checks of backends that are not up yet fail like a scan, so its scans count from this multiple of their
 /// thresholds. That is 60 ports: a balancer of AWS has at most 50 listeners, and `nmap -F` tries 100.
 const BEYOND_CHECKS: u64 = 4;
-
-/// Why automatic decisions spare a source, from the widest exemption to the narrowest.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Exemption {
-    /// The policy lists it under `trusted.proxies` or `trusted.fronts`.
-    TrustedProxy,
-    /// A host of the fleet. A node carries the traffic of its pods, and the tunnels to other nodes.
-    Host,
-    /// A host lists it under `logs.proxies`.
-    DeclaredProxy,
-    /// It is not public, and a host has served it, or it checks a port on a timer.
-    Inside,
-    /// Most of a website's ordinary visitors come through such addresses.
-    Gateway,
-    /// It belongs to a CDN or a search engine.
-    Published,
-}
-
-/// The addresses of the fleet's hosts.
-pub trait FleetHosts: Debug + Send + Sync {
-    fn has_host_within(&self, prefix: Prefix) -> bool;
-}
 
 impl Exemption {
     /// Whether it covers what a measure counts. `is_at_website` says whether that happened at a website.
@@ -104,54 +76,6 @@ impl Exemption {
             }
             Self::Published => "belongs to a CDN or a search engine, so its web requests lead to no decision",
         }
-    }
-}
-
-/// What the fleet knows about the addresses that carry the traffic of others.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Intermediaries {
-    /// `None` in a replay, where records say which sources are hosts.
-    hosts: Option<Arc<dyn FleetHosts>>,
-    /// When a record last gave an address an exemption.
-    reported: Arc<BTreeMap<(IpAddr, Exemption), Timestamp>>,
-    swept_at: Timestamp,
-}
-
-impl Intermediaries {
-    /// Remembers what a record says about its source.
-    pub(super) fn add(&mut self, source: IpAddr, record: &EvidenceRecord, now: Timestamp) {
-        let of_hosts = self.hosts.is_none().then_some((Fact::Member, Exemption::Host));
-        let of_sensors = [
-            (Fact::DeclaredProxy, Exemption::DeclaredProxy),
-            (Fact::Served, Exemption::Inside),
-            (Fact::Gateway, Exemption::Gateway),
-        ];
-        for (fact, exemption) in of_hosts.into_iter().chain(of_sensors) {
-            if record.counters.get(fact) == 0 || exemption == Exemption::Inside && is_public(source) {
-                continue;
-            }
-            let reported = Arc::make_mut(&mut self.reported);
-            if reported.len() >= MAX_REPORTED && !reported.contains_key(&(source, exemption)) {
-                reported.pop_last();
-            }
-            reported.insert((source, exemption), now);
-        }
-    }
-
-    pub(super) fn erase(&mut self, network: Prefix) {
-        Arc::make_mut(&mut self.reported).retain(|(address, _), _| !network.contains(*address));
-    }
-
-    pub(super) fn age(&mut self, now: Timestamp) {
-        if now.since(self.swept_at) >= SWEEP_EVERY {
-            self.swept_at = now;
-            Arc::make_mut(&mut self.reported).retain(|_, at| now.since(*at) < REMEMBERED_FOR);
-        }
-    }
-
-    fn within(&self, prefix: Prefix) -> impl Iterator<Item = (IpAddr, Exemption)> {
-        let all = (prefix.address(), Exemption::TrustedProxy)..=(prefix.last_address(), Exemption::Published);
-        self.reported.range(all).map(|(key, _)| *key).take(COMPARED)
     }
 }
 

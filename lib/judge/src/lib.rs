@@ -19,6 +19,7 @@ mod compact_time;
 mod contacts;
 mod copies;
 mod counts;
+mod decay;
 mod deception;
 mod dedup;
 mod distributed_scan;
@@ -29,6 +30,7 @@ mod exemption;
 mod explanation;
 mod findings;
 mod floods;
+mod intermediaries;
 mod last_peers;
 mod lifts;
 mod load;
@@ -36,6 +38,7 @@ mod log_notes;
 mod many_sensors;
 mod measure;
 mod policy_preview;
+mod policy_scope;
 mod proposal;
 mod reach;
 mod reason;
@@ -45,6 +48,7 @@ mod rule_counts;
 mod rulebook;
 mod sample_flows;
 mod score;
+mod sensor_history;
 mod sensors;
 mod sessions;
 mod signs;
@@ -55,6 +59,7 @@ mod sub_window;
 mod subject;
 mod subject_entry;
 mod subject_table;
+mod subject_windows;
 mod support;
 mod suspects;
 mod timed_matches;
@@ -64,11 +69,12 @@ mod values;
 mod warning;
 mod window;
 mod witness;
+mod wording;
 
 pub use copies::{CopyPage, CopyRequest};
 pub use eviction::{MAX_BYTES, MAX_SUBJECTS};
-pub use exemption::{Exemption, FleetHosts};
 pub use explanation::{ExplainedBucket, ExplainedEvidence, Explanation, LoggedLines};
+pub use intermediaries::{Exemption, FleetHosts};
 pub use policy_preview::{
     DecisionChange, Excerpt, PolicyPreview, PreviewedDecision, Replay, compare, replay,
 };
@@ -93,7 +99,8 @@ use netguard_core::{
     time::Timestamp,
     trace::TraceParent,
 };
-use rulebook::{PolicyScope, Rulebook};
+use policy_scope::PolicyScope;
+use rulebook::Rulebook;
 use sensors::{SensorEpoch, SensorRegistry};
 use std::{net::IpAddr, sync::Arc};
 use subject::SubjectKey;
