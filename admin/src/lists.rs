@@ -1,10 +1,12 @@
 //! The formats of lists on the command line, and their writer. `netguard_intel` reads them.
 
 mod disjoint;
+mod row;
 mod write;
 
 pub use netguard_intel::lists::{Entry, FOREVER, List, MAX_ENTRIES, MAX_REJECTED, Purpose};
-pub use write::{Row, write};
+pub use row::Row;
+pub use write::write;
 
 use clap::ValueEnum;
 use netguard_core::{feed::FeedFormat, time::Timestamp};

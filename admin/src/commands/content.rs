@@ -1,5 +1,6 @@
 //! `content`: what sensors use to detect attacks.
 
+mod files;
 mod hub;
 pub(super) mod source;
 mod view;

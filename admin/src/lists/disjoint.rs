@@ -1,6 +1,6 @@
 //! Converts overlapping sources to address ranges that do not overlap, for sets that store each address once.
 
-use super::write::Row;
+use super::row::Row;
 use std::{cmp::Reverse, net::IpAddr};
 
 /// Adjacent addresses that are blocked for equally long.

@@ -3,26 +3,11 @@
 use super::{
     ListFormat,
     disjoint::{AddressRange, make_disjoint},
+    row::Row,
 };
 use crate::escape;
 use netguard_intel::lists::cells::is_formula;
 use std::fmt::Write as _;
-
-/// A decision to export.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Row {
-    /// An address, or a prefix with its length.
-    pub target: String,
-    pub ttl_seconds: u64,
-    pub reason: String,
-    pub origin: String,
-}
-
-impl Row {
-    fn is_ipv4(&self) -> bool {
-        !self.target.contains(':')
-    }
-}
 
 /// Maximum timeout that ipset accepts: its kernel module counts milliseconds in 32 bits.
 const MAX_IPSET_TIMEOUT: u64 = 2_147_483;

@@ -1,6 +1,6 @@
 //! The file that declares a fleet. Comments on its fields are the descriptions in its JSON Schema.
 
-use super::short_forms::{self, NameOr};
+use super::short_forms::{self, NameOr, Named};
 use crate::{Failure, commands::import::read_up_to};
 use netguard_client::yaml;
 use netguard_core::policy::{Labels, Policy};
@@ -58,6 +58,12 @@ pub(super) struct Allowed {
     pub(super) wide: bool,
 }
 
+impl Named for Allowed {
+    fn named(prefix: String) -> Self {
+        Self { prefix, ..Self::default() }
+    }
+}
+
 /// A feed. Without a URL or a file, it keeps its source, or has that of the catalogue.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -112,6 +118,12 @@ pub(super) struct Feed {
     /// Whether it is switched off.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) disabled: bool,
+}
+
+impl Named for Feed {
+    fn named(name: String) -> Self {
+        Self { name, ..Self::default() }
+    }
 }
 
 /// A rule pack. Without `source` and `files`, it has to exist.

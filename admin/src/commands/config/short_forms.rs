@@ -1,6 +1,5 @@
 //! Lets a list have a name in place of an entry, as commands take it.
 
-use super::file::{Allowed, Feed};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{
     Deserialize, Deserializer,
@@ -12,18 +11,6 @@ pub(super) struct NameOr<T>(T);
 
 pub(super) trait Named: de::DeserializeOwned {
     fn named(name: String) -> Self;
-}
-
-impl Named for Allowed {
-    fn named(prefix: String) -> Self {
-        Self { prefix, ..Self::default() }
-    }
-}
-
-impl Named for Feed {
-    fn named(name: String) -> Self {
-        Self { name, ..Self::default() }
-    }
 }
 
 pub(super) fn list<'de, D: Deserializer<'de>, T: Named>(reader: D) -> Result<Option<Vec<T>>, D::Error> {

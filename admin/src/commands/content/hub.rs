@@ -1,7 +1,7 @@
 //! Finds the files of a directory with `CrowdSec`'s parsers and scenarios. Others, such as its credentials, are
 //! never read.
 
-use super::source::{collect, is_yaml, read_limited};
+use super::files::{collect, is_yaml, read_limited};
 use netguard_core::content::MAX_CONTENT_BYTES;
 use std::{
     fs::{self, File},
