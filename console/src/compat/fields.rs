@@ -10,6 +10,8 @@ use serde_json::{Map, Value, json};
 
 /// Most entries of a list of ours. Older systems allowed more.
 const MAX_ENTRIES: u32 = 200;
+/// The most entries with all their fields in an answer, which takes some tens of MiB.
+const MAX_LIMIT: usize = 5_000;
 
 /// With this in `Accept`, lists have one page and our levels.
 pub(super) const OWN_TYPE: &str = "application/vnd.netguard+json";
@@ -82,9 +84,7 @@ impl Fields {
             .get("limit")
             .or(self.get("size"))
             .map_or(Ok(if self.is_paged { 50 } else { usize::MAX }), str::parse);
-        limit
-            .map(|limit| limit.clamp(1, super::lists::MAX_ENTRIES))
-            .map_err(|_| Failure::at("limit", "it is not a number"))
+        limit.map(|limit| limit.clamp(1, MAX_LIMIT)).map_err(|_| Failure::at("limit", "it is not a number"))
     }
 
     /// Returns a field, unless it is missing or empty.

@@ -14,9 +14,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The most entries with all their fields in an answer, which takes some tens of MiB.
-pub(super) const MAX_ENTRIES: usize = 5_000;
-/// The most pages that are searched for them.
+/// The most pages that are searched for the entries of an answer.
 const MAX_PAGES: usize = 100;
 
 /// Follows the pages of an operation. `names` are ours for the list, and then theirs.

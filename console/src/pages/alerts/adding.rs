@@ -1,6 +1,6 @@
 //! `/ui/alerts/channel`: adds a channel for alerts, and sends it a test message.
 
-use super::notifying::send_test;
+use super::notifying::{ADD_CHANNEL_PATH, send_test};
 use crate::{
     change::{Act, Change},
     parts::{Place, link, page, prose},
@@ -19,7 +19,6 @@ use netguard_core::alert::ChannelKind;
 use netguard_proto::v1::{ListChannelsRequest, SetChannelRequest};
 use serde::Deserialize;
 
-pub(super) const PATH: &str = "/ui/alerts/channel";
 const SEVERITIES: [(&str, &str); 3] = [
     ("", "Everything that needs a person"),
     ("error", "Only errors and critical alerts"),
@@ -146,10 +145,10 @@ fn form_page(visitor: &Visitor, form: &ChannelForm, problem: &Markup) -> Markup 
                 nav.actions aria-label="Kinds of channels" {
                     @for kind in ChannelKind::ALL {
                         a.button.primary[kind == form.to] aria-current=[(kind == form.to).then_some("true")]
-                            href=(link(PATH, &[("to", kind.name())])) { (title(kind)) }
+                            href=(link(ADD_CHANNEL_PATH, &[("to", kind.name())])) { (title(kind)) }
                     }
                 }
-                form.fields method="post" action=(PATH) autocomplete="off" {
+                form.fields method="post" action=(ADD_CHANNEL_PATH) autocomplete="off" {
                     input type="hidden" name="to" value=(form.to.name());
                     input type="hidden" name="replaces" value=(form.replaces);
                     (fields(form))

@@ -20,6 +20,8 @@ use netguard_proto::{
 use serde::Deserialize;
 use std::time::Duration;
 
+pub(super) const ADD_CHANNEL_PATH: &str = "/ui/alerts/channel";
+
 /// Longest wait for the result of a test. A coordinator waits 40 s for the relay.
 const TEST_TIMEOUT: Duration = Duration::from_secs(50);
 
@@ -39,7 +41,7 @@ pub(super) async fn cards(visitor: &Visitor) -> Result<Markup, Problem> {
             section #channels data-part {
                 div.head {
                     h2 { "Channels" }
-                    @if visitor.is_owner() { a href=(super::adding::PATH) { "Add a channel …" } }
+                    @if visitor.is_owner() { a href=(ADD_CHANNEL_PATH) { "Add a channel …" } }
                 }
                 @match &listed {
                     Err(problem) => { p.quiet { "They cannot be listed: " (problem.explanation()) } }
