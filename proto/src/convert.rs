@@ -18,6 +18,7 @@ mod content;
 mod decision;
 mod decoy;
 mod enforcement;
+mod enumerations;
 mod envoy;
 mod event;
 mod evidence;
@@ -37,9 +38,9 @@ pub use alerts::{
     message_severity, read_alert_sent, read_sent_message, write_alert_sent, write_sent_message,
 };
 pub use content::{ContentReport, WantedContents, content_digest};
-pub use decision::{origin, packets, proof, verb};
 pub use decoy::decoy_report;
 pub use enforcement::{ClusterTime, Delta, Digest, MAX_CHANGES, MAX_NEVER_BLOCK, SnapshotPart};
+pub use enumerations::{origin, packets, proof, verb};
 pub use envoy::AuthorizationCheck;
 pub use event::severity;
 pub use evidence::{

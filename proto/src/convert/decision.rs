@@ -1,68 +1,21 @@
-//! Decisions, their scores, and the enumerations that they contain.
+//! Decisions and their scores.
 
 use super::{
-    ConvertError, MAX_FLOW_ID_BYTES, at_most, decision_id, known_time, name, optional_time, required,
-    scalar::visible, text, wire_time,
+    ConvertError, MAX_FLOW_ID_BYTES, at_most, decision_id,
+    enumerations::{origin, proof, verb},
+    known_time, name, optional_time, required,
+    scalar::visible,
+    text, wire_time,
 };
 use crate::v1;
 use netguard_core::{
     decision::{
-        Claim, Decision, MAX_KINDS, MAX_SAMPLE_FLOWS, MAX_SENSORS, Origin, Proof, Score, ScorePart, Target,
-        Verb, split_reason_text,
+        Claim, Decision, MAX_KINDS, MAX_SAMPLE_FLOWS, MAX_SENSORS, Score, ScorePart, Target, Verb,
+        split_reason_text,
     },
     kind::{Kind, MAX_RULE_NAME},
-    signature::Packets,
     trace::TraceParent,
 };
-
-macro_rules! enumeration {
-    ($function:ident, $domain:ident, $field:literal, $($variant:ident),+) => {
-        enumeration!($function, $domain, $field, $($variant = $variant),+);
-    };
-    // Variants with another name in the `.proto` file: `domain = wire`.
-    ($function:ident, $domain:ident, $field:literal, $($variant:ident = $wire:ident),+) => {
-        impl From<$domain> for v1::$domain {
-            fn from(value: $domain) -> Self {
-                match value { $($domain::$variant => Self::$wire),+ }
-            }
-        }
-
-        impl TryFrom<v1::$domain> for $domain {
-            type Error = ConvertError;
-
-            fn try_from(wire: v1::$domain) -> Result<Self, ConvertError> {
-                match wire {
-                    v1::$domain::Unspecified => Err(ConvertError::Missing { field: $field }),
-                    $(v1::$domain::$wire => Ok(Self::$variant)),+
-                }
-            }
-        }
-
-        /// Converts the number of the enumeration, as prost decodes it.
-        ///
-        /// Errors: [`ConvertError::Missing`] for 0, [`ConvertError::UnknownNumber`] for a number that is not
-        /// in the `.proto` file.
-        pub fn $function(number: i32) -> Result<$domain, ConvertError> {
-            v1::$domain::try_from(number)
-                .map_err(|_| ConvertError::UnknownNumber { field: $field, value: number })?
-                .try_into()
-        }
-    };
-}
-
-enumeration!(verb, Verb, "verb", Block, Throttle, Shield);
-enumeration!(origin, Origin, "origin", Detector, Admin, Feed, Decoy, Import);
-enumeration!(proof, Proof, "proof", None, Handshake, Application, Decoy);
-enumeration!(
-    packets,
-    Packets,
-    "signature.packets",
-    Any = Any,
-    Unsolicited = Unasked,
-    Stray = Stray,
-    LaterFragment = Part,
-    NewConnection = Opening
-);
 
 /// Reads the name of a kind. Names of removed rules and of newer versions are kept.
 pub(super) fn kind(name: &str) -> Result<Kind, ConvertError> {

@@ -1,6 +1,6 @@
 //! Addresses, prefixes, services, subjects and targets. IPv4-mapped bytes become IPv4 here.
 
-use super::{ConvertError, decision::packets, required};
+use super::{ConvertError, enumerations::packets, required};
 use crate::v1;
 use ipnet::IpNet;
 use netguard_core::{

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     convert::{
         ConvertError, MAX_EVENTS, MAX_FLOW_ID_BYTES, at_most,
-        decision::proof,
+        enumerations::proof,
         known_time,
         net::{address, port, protocol, subject_name},
         optional_time, required,
