@@ -17,6 +17,7 @@ mod ordinary;
 mod planted;
 mod private_addresses;
 mod quality;
+mod recall;
 mod replay;
 mod report;
 mod sensors;
@@ -32,8 +33,9 @@ pub use merged::{MergedResult, UnjustifiedDecision};
 pub(crate) use ordinary::ordinary_frames;
 pub use ordinary::{FalseAlarm, OrdinaryArgs, OrdinaryTrafficResult};
 pub use quality::QualityFigure;
+pub use recall::Recall;
 pub use timeline::{JudgeDecision, JudgeWarning};
-pub use totals::{Alarms, Confusion, Evaluation, KindTotals, NOTHING, Recall};
+pub use totals::{Alarms, Confusion, Evaluation, KindTotals, NOTHING};
 pub use truth::{Sources, Truth, TruthLabel};
 
 use crate::figures::{conclude, write_section};

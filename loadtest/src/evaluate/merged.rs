@@ -6,9 +6,9 @@
 
 use super::{
     private_addresses::AddressMapper,
+    recall::Recall,
     replay::CaptureEvidence,
     timeline::{JudgeDecision, TimedJudge},
-    totals::Recall,
     truth::{Truth, TruthLabel},
 };
 use netguard_core::{

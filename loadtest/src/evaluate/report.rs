@@ -5,7 +5,8 @@ use super::{
     comparison::{EvaluatedCapture, Outcome, join_kinds},
     merged::MergedResult,
     ordinary::OrdinaryTrafficResult,
-    totals::{Alarms, Confusion, Evaluation, Recall},
+    recall::Recall,
+    totals::{Alarms, Confusion, Evaluation},
 };
 use std::fmt::Write as _;
 

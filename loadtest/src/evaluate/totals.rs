@@ -6,19 +6,13 @@ use super::{
     merged::MergedResult,
     ordinary::OrdinaryTrafficResult,
     quality::{self, QualityFigure},
+    recall::Recall,
     truth::TruthLabel,
 };
 use crate::figures::Spread;
 use netguard_core::{kind::Kind, policy::KINDS};
 use serde::Serialize;
 use std::collections::BTreeMap;
-
-/// Number of captures with an attack, and of those in which it was found.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-pub struct Recall {
-    pub files: usize,
-    pub found: usize,
-}
 
 /// Number of captures without an attack, and of those with any decision.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]

@@ -9,7 +9,6 @@ use crate::world::namespace::Namespace;
 use anyhow::Context;
 use netguard_core::net::canonical;
 use std::{
-    collections::BTreeMap,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream, UdpSocket},
     sync::{Arc, Condvar, Mutex, PoisonError},
     thread::JoinHandle,
@@ -206,6 +205,3 @@ fn connect_repeatedly(
         }
     }
 }
-
-/// The sending times of the datagrams that arrived, by source.
-pub(crate) type Arrivals = BTreeMap<IpAddr, Vec<Duration>>;

@@ -1,8 +1,10 @@
 //! The observations of the probes during a schedule, and their comparison with what was expected. This module
 //! is pure: all times count from the start of the schedule.
 
-use super::probe::Arrivals;
-use std::{net::IpAddr, time::Duration};
+use std::{collections::BTreeMap, net::IpAddr, time::Duration};
+
+/// The sending times of the datagrams that arrived, by source.
+pub(crate) type Arrivals = BTreeMap<IpAddr, Vec<Duration>>;
 
 /// Time limit for repairing a change that another program made to the firewall: the time after which a
 /// responder that was not notified compares everything. The target is much lower and is reported as a figure,
