@@ -31,6 +31,7 @@ mod stream;
 mod tests;
 mod unread;
 mod unstored;
+mod watched_event;
 
 pub(crate) use backlog::Backlog;
 pub(crate) use host_summaries::is_large_fleet;
@@ -38,8 +39,9 @@ pub use hub::EventHub;
 pub use ledger_events::events_of;
 pub use local_events::{EnforcedOn, EnforcedRevisions};
 pub(crate) use past::{EventFilter, FoundEvents};
+pub use stream::EventStream;
 pub(crate) use stream::StreamStart;
-pub use stream::{EventStream, WatchedEvent};
+pub use watched_event::WatchedEvent;
 
 use crate::{history::History, pipeline_metrics::PipelineMetrics};
 use netguard_cluster::raft::Consensus;

@@ -15,9 +15,13 @@ pub mod flow_summaries;
 pub mod ingest;
 pub mod judge_worker;
 pub(crate) mod policy_preview;
+pub(crate) mod preview_threads;
 pub mod routing;
 mod rule_packs;
 pub(crate) mod second_owner;
+mod sensor_count;
 mod standing;
+mod sub_batch;
+mod trace_feedback;
 
 pub use decision_lookup::DecisionLookup;

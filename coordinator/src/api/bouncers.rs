@@ -14,6 +14,7 @@
 mod decision;
 mod decision_stream;
 mod earlier_expiries;
+mod names;
 mod positions;
 mod query;
 mod routes;

@@ -3,7 +3,8 @@
 
 use super::{
     hub::EventHub,
-    stream::{EventStream, StreamStart, WatchedEvent},
+    stream::{EventStream, StreamStart},
+    watched_event::WatchedEvent,
 };
 use crate::history::{Cursor, EmittedEvent, LogPosition, MAX_RECORD_BYTES, Record};
 use netguard_cluster::{peer_client::peer_client, wall_clock::now};

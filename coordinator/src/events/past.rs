@@ -3,7 +3,7 @@
 //! Invariant: a page ends at a position in all streams, so that any coordinator finds the events before it, although each has
 //! its own order.
 
-use super::{hub::EventHub, stream::WatchedEvent};
+use super::{hub::EventHub, watched_event::WatchedEvent};
 use crate::history::{Cursor, EmittedEvent, Place, ReadRecords};
 use crate::redaction::Redaction;
 use netguard_core::{event::Severity, time::Timestamp};

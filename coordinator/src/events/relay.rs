@@ -13,7 +13,7 @@ mod tests;
 
 pub use settings::{EmitFrom, EventsConfig, InvalidSyslog, Syslog};
 
-use super::{hub::EventHub, stream::WatchedEvent};
+use super::{hub::EventHub, watched_event::WatchedEvent};
 use crate::history::{Cursor, EmittedEvent};
 use netguard_cluster::raft::{ClusterView, Consensus};
 use netguard_core::event::LogRecord;

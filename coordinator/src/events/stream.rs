@@ -1,13 +1,12 @@
 //! Sends events to one reader, beginning at its cursor.
 
-use super::{hub::EventHub, unread::Unread};
+use super::{hub::EventHub, unread::Unread, watched_event::WatchedEvent};
 use crate::history::{Cursor, EmittedEvent, HistoryReader, LogPosition, Place, ReadRecords};
 use netguard_core::{
     event::EventId,
     shard::NodeId,
     time::{Timestamp, eve_time},
 };
-use netguard_proto::v1;
 use std::{
     pin::Pin,
     sync::Arc,
@@ -18,21 +17,6 @@ use tokio_stream::Stream;
 
 /// The most events between the history and one reader. A slower reader gets the others later from the history.
 const MAX_QUEUED: usize = 256;
-
-/// An event as one reader gets it.
-#[derive(Debug, Clone)]
-pub struct WatchedEvent {
-    /// The position at which a reader can resume after this event.
-    pub cursor: Cursor,
-    pub event: Arc<EmittedEvent>,
-}
-
-impl WatchedEvent {
-    /// Returns the message for a client.
-    pub(crate) fn to_wire(&self) -> v1::Event {
-        self.event.to_wire(self.cursor.to_string())
-    }
-}
 
 /// A stream of events. Dropping it ends the subscription.
 #[derive(Debug)]

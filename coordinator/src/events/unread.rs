@@ -1,6 +1,6 @@
 //! Selects the events that a reader has not read yet.
 
-use super::stream::WatchedEvent;
+use super::watched_event::WatchedEvent;
 use crate::history::{Cursor, EmittedEvent, LogPosition, Record, WHOLE_ENTRY};
 use netguard_cluster::simulation::{PlantedFault, is_planted};
 use netguard_core::{event::EventId, shard::NodeId, time::Timestamp};

@@ -8,7 +8,7 @@ mod writer;
 
 pub(crate) use replay::Replayed;
 
-use crate::{evidence::routing::SubBatch, pipeline_metrics::PipelineMetrics};
+use crate::{evidence::sub_batch::SubBatch, pipeline_metrics::PipelineMetrics};
 use anyhow::Context as _;
 use netguard_cluster::wall_clock::now;
 use netguard_core::time::Timestamp;

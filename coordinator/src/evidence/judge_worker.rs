@@ -17,8 +17,10 @@ use crate::{
     events::EventHub,
     evidence::{
         archive::{Archive, Replayed},
-        policy_preview::{Deadline, PreviewThreads},
-        routing::{SensorCount, SubBatch, TraceFeedback},
+        preview_threads::{Deadline, PreviewThreads},
+        sensor_count::SensorCount,
+        sub_batch::SubBatch,
+        trace_feedback::TraceFeedback,
     },
     feeds::FeedSets,
     pipeline_metrics::PipelineMetrics,

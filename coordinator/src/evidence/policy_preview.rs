@@ -1,10 +1,6 @@
 //! Previews what another policy would decide, for `netguard-admin policy test`.
 
-mod preview_threads;
-
-pub(crate) use preview_threads::{Deadline, PreviewError, PreviewThreads};
-
-use crate::evidence::{archive::Replayed, judge_worker::JudgeHandle};
+use crate::evidence::{archive::Replayed, judge_worker::JudgeHandle, preview_threads::PreviewError};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{policy::Policy, shard::NodeId, time::Timestamp};
 use netguard_judge::{self as judge, DecisionChange, PreviewedDecision};

@@ -1,7 +1,7 @@
 //! Trains a version and measures drift, on a thread of low priority.
 
 use super::{Job, millionths, schedule::WEEK_HOURS, suspects::Suspects};
-use crate::evidence::policy_preview::{Deadline, PreviewError, PreviewThreads};
+use crate::evidence::preview_threads::{Deadline, PreviewError, PreviewThreads};
 use anyhow::anyhow;
 use netguard_cluster::wall_clock::now;
 use netguard_core::content::ContentDigest;

@@ -1,6 +1,6 @@
 //! Why a request was not carried out.
 
-use crate::{evidence::policy_preview::PreviewError, sign_in::SignInError};
+use crate::{evidence::preview_threads::PreviewError, sign_in::SignInError};
 use netguard_cluster::raft::{MembershipError, ProposeError, ReadError};
 use netguard_ledger::Refusal;
 use netguard_proto::{convert::ConvertError, error::ErrorKind};

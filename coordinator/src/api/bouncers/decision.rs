@@ -1,8 +1,11 @@
 //! Converts decisions to the format of CrowdSec's local API.
 
-use super::query::BouncerQuery;
+use super::{
+    names::{FEED_SCENARIO, origin, remediation, scenario, scope},
+    query::BouncerQuery,
+};
 use netguard_core::{
-    decision::{Decision, DecisionId, Origin, Verb},
+    decision::{Decision, DecisionId, Origin},
     net::Prefix,
     time::Timestamp,
 };
@@ -76,45 +79,6 @@ impl CrowdsecDecision {
 /// Returns 53 of the id's 128 random bits: bouncers written in Lua or JavaScript read larger integers inexactly.
 fn numeric_id(id: DecisionId) -> u64 {
     u64::try_from(id.0 & ((1 << 53) - 1)).unwrap_or_default()
-}
-
-pub(super) const fn remediation(verb: Verb) -> &'static str {
-    match verb {
-        Verb::Block => "ban",
-        Verb::Throttle => "throttle",
-        Verb::Shield => "shield",
-    }
-}
-
-pub(super) fn scope(source: &Prefix) -> &'static str {
-    if source.is_host() { "Ip" } else { "Range" }
-}
-
-/// Returns CrowdSec's name of an origin, which the settings and dashboards of bouncers use.
-pub(super) const fn origin(origin: Origin) -> &'static str {
-    match origin {
-        Origin::Detector | Origin::Decoy => "crowdsec",
-        Origin::Admin => "cscli",
-        Origin::Feed => "lists",
-        Origin::Import => "cscli-import",
-    }
-}
-
-/// The scenario of all decisions from feeds. Bouncers keep a set for each scenario of lists, and must find an ended
-/// source in the set that they added it to.
-const FEED_SCENARIO: &str = "netguard/feed";
-
-/// Returns a scenario such as `netguard/port_scan`, or the origin and the reason if the decision has no kind.
-pub(super) fn scenario(decision: &Decision) -> String {
-    if decision.origin == Origin::Feed {
-        return FEED_SCENARIO.to_owned();
-    }
-    if decision.kinds.is_empty() {
-        let reason = if decision.reason.is_empty() { "" } else { ": " };
-        return format!("netguard/{}{reason}{}", decision.origin.name(), decision.reason);
-    }
-    let kinds: Vec<&str> = decision.kinds.iter().map(|kind| kind.name()).collect();
-    format!("netguard/{}", kinds.join("+"))
 }
 
 /// Formats whole seconds as Go's `time.Duration` does: `3h59m49s`, `1m0s`. Rounds down, to at least one second:

@@ -1,9 +1,6 @@
 //! Long responses, which are encoded in pieces from one state of the ledger while the client reads them.
 
-use super::{
-    decision::{CrowdsecDecision, origin},
-    query::BouncerQuery,
-};
+use super::{decision::CrowdsecDecision, names::origin, query::BouncerQuery};
 use bytes::Bytes;
 use http_body::{Body, Frame};
 use netguard_cluster::raft::Consensus;

@@ -1,6 +1,6 @@
 //! Parses the queries of bouncers.
 
-use super::decision::{origin, remediation, scenario, scope};
+use super::names::{origin, remediation, scenario, scope};
 use netguard_core::{
     decision::{Decision, Origin, Verb},
     net::{Prefix, parse_address},

@@ -1,7 +1,7 @@
 //! Judges archived evidence again, with another policy.
 
 use super::{Archive, WriterCommand, writer};
-use crate::evidence::policy_preview::Deadline;
+use crate::evidence::preview_threads::Deadline;
 use lz4_flex::frame::FrameDecoder;
 use netguard_core::{policy::Policy, rules::RuleSet, time::Timestamp};
 use netguard_intel::Sets;

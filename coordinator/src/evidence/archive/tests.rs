@@ -1,7 +1,7 @@
 //! Tests that the archive replays its evidence, and keeps its limits.
 
 use super::*;
-use crate::evidence::policy_preview::{Deadline, PreviewThreads};
+use crate::evidence::preview_threads::{Deadline, PreviewThreads};
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
     policy::{Mode, Policy},

@@ -1,7 +1,7 @@
 //! Writes evidence to files of LZ4 frames, each with a few hundred sub-batches, and deletes the oldest files.
 
 use super::{ArchiveConfig, WriterCommand};
-use crate::{coalesce::wait_for_more, evidence::routing::SubBatch, pipeline_metrics::PipelineMetrics};
+use crate::{coalesce::wait_for_more, evidence::sub_batch::SubBatch, pipeline_metrics::PipelineMetrics};
 use lz4_flex::frame::{FrameEncoder, FrameInfo};
 use netguard_cluster::wall_clock::now;
 use netguard_core::time::Timestamp;

@@ -7,25 +7,31 @@ use super::{
 use crate::{
     coalesce::wait_for_more,
     events::EventHub,
-    evidence::routing::{SensorCount, TraceFeedback},
+    evidence::{sensor_count::SensorCount, sub_batch::SubBatch, trace_feedback::TraceFeedback},
     pipeline_metrics::PipelineMetrics,
 };
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
-    decision::Proof, kind::Kind, net::Prefix, rules::RuleSet, time::Timestamp, trace::TraceParent,
+    decision::Proof, evidence::EvidenceRecord, kind::Kind, net::Prefix, rules::RuleSet, time::Timestamp,
+    trace::TraceParent,
 };
-use netguard_daemon::telemetry::LateSpan;
+use netguard_daemon::telemetry::{self, LateSpan};
 use netguard_intel::Sets;
-use netguard_judge::{self as judge, Judge, Proposal};
+use netguard_judge::{self as judge, Arrival, BatchId, Judge, Proposal};
 use netguard_ledger::{Command, Ledger};
 use std::{
+    panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 use tokio::sync::{mpsc, oneshot, watch};
 
 /// How often the judge reads the policy, the clock and its queue again.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(2);
+/// How long one turn takes. Most sub-batches are complete after the first.
+const TURN_DURATION: Duration = Duration::from_micros(250);
+/// The number of records judged between two checks of the time.
+const RECORDS_PER_CHECK: usize = 8;
 /// The number of sub-batches that are acknowledged together, because each acknowledgement wakes a task. It is small
 /// compared to the 256 batches that a sensor may have in progress, so that the sensor can continue while the rest is
 /// judged.
@@ -38,7 +44,7 @@ const MAX_HOLD: Duration = Duration::from_secs(5);
 /// The name under which admins' queries take turns with the sensors, whose names are never empty.
 const QUERIES: &str = "";
 /// The name of the span for judging a sub-batch.
-pub(super) const JUDGE_SPAN: &str = "coordinator.judge";
+const JUDGE_SPAN: &str = "coordinator.judge";
 
 pub(super) struct JudgeThread {
     pub(super) judge: Judge,
@@ -259,6 +265,60 @@ impl JudgeThread {
         }
     }
 
+    /// Judges a sub-batch for one [`TURN_DURATION`]. Returns it if records are left.
+    fn judge_for_a_turn(&mut self, mut task: EvidenceTask, context: &JudgeContext) -> Option<EvidenceTask> {
+        let (began, at, sub_batch) = (Instant::now(), SystemTime::now(), task.sub_batch.clone());
+        let is_sampled = sub_batch.trace.is_sampled() && telemetry::is_sampled(sub_batch.trace.as_str());
+        // Most evidence leads to no decision, and then there is no span.
+        let mut span = is_sampled.then(|| span_of(&sub_batch, at));
+        for records in
+            sub_batch.records.get(task.judged_count..).unwrap_or_default().chunks(RECORDS_PER_CHECK)
+        {
+            if began.elapsed() >= TURN_DURATION {
+                return Some(task);
+            }
+            for record in records {
+                for proposal in self.judge_record(&sub_batch, record, context) {
+                    task.has_decided = true;
+                    self.submit(proposal, span.get_or_insert_with(|| span_of(&sub_batch, at)));
+                }
+            }
+            task.judged_count += records.len();
+        }
+        if task.has_decided {
+            let (sensor, epoch, sequence) = (sub_batch.sensor.clone(), sub_batch.epoch, sub_batch.sequence);
+            self.trace_feedback.report(&BatchId { sensor, epoch, sequence });
+        }
+        self.accepted.push(task.accept);
+        None
+    }
+
+    fn judge_record(
+        &mut self,
+        sub_batch: &SubBatch,
+        record: &EvidenceRecord,
+        context: &JudgeContext,
+    ) -> Vec<Proposal> {
+        self.metrics.records_judged.inc();
+        let JudgeContext { ledger, now, fleet } = context;
+        let arrival = Arrival {
+            sensor: &sub_batch.sensor,
+            epoch: sub_batch.epoch,
+            sequence: sub_batch.sequence,
+            trace: &sub_batch.trace,
+            now: *now,
+        };
+        let judge = &mut self.judge;
+        // An error in judging one record must not end the judge's thread.
+        let result =
+            catch_unwind(AssertUnwindSafe(|| judge.observe(&arrival, record, ledger.policy(), *fleet)));
+        result.unwrap_or_else(|_| {
+            tracing::error!(subject = %record.subject, sensor = %sub_batch.sensor, "judging a record failed; the judge starts again without its state");
+            self.start_again();
+            Vec::new()
+        })
+    }
+
     /// Submits a proposal. In its trace it follows from `span`.
     pub(super) fn submit(&mut self, mut proposal: Proposal, span: &mut LateSpan) {
         if let Some(kind) = proposal.kinds.first() {
@@ -315,4 +375,12 @@ impl JudgeThread {
             self.metrics.count_dropped("judging", "warnings_full", dropped);
         }
     }
+}
+
+fn span_of(sub_batch: &SubBatch, began: SystemTime) -> LateSpan {
+    let mut span = LateSpan::child(JUDGE_SPAN, began, sub_batch.trace.as_str());
+    span.set("sensor", sub_batch.sensor.clone());
+    span.set("sequence", i64::try_from(sub_batch.sequence).unwrap_or(i64::MAX));
+    span.set("records", i64::try_from(sub_batch.records.len()).unwrap_or(i64::MAX));
+    span
 }

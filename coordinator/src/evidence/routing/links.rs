@@ -4,8 +4,10 @@
 //! judge here never receives evidence because a peer is slow; no message is larger than a peer accepts. A record that
 //! is too large for a message is counted and dropped, since it would break the stream with every attempt.
 
-use super::{SensorCount, SubBatch, TraceFeedback};
-use crate::pipeline_metrics::PipelineMetrics;
+use crate::{
+    evidence::{sensor_count::SensorCount, sub_batch::SubBatch, trace_feedback::TraceFeedback},
+    pipeline_metrics::PipelineMetrics,
+};
 use netguard_cluster::{peer_client::evidence_client, raft::Consensus, wall_clock::now};
 use netguard_core::shard::NodeId;
 use netguard_daemon::backoff::Backoff;
