@@ -1,6 +1,5 @@
 //! Events as the relay receives them.
 
-use crate::format::Unsendable;
 use netguard_core::{
     event::{Event, EventContext, EventRecord, OtherEvent, Severity},
     time::Timestamp,
@@ -12,6 +11,11 @@ use std::{
     borrow::Cow,
     sync::{Arc, OnceLock},
 };
+
+/// The reason why an event cannot be written in a format.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Unsendable(pub String);
 
 /// An event of the cluster. Readers recognise a repeated event by its id.
 #[derive(Debug)]

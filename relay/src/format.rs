@@ -21,6 +21,7 @@ mod splunk;
 mod syslog;
 mod valkey;
 
+pub use crate::event::Unsendable;
 pub use ecs::{BulkDocument, INDEX_TEMPLATE};
 pub use influxdb::LineProtocol;
 pub use json::Json;
@@ -44,11 +45,6 @@ pub trait Encode: Send + Sync {
     /// Errors: the format cannot represent the event. It is listed as refused.
     fn encode(&self, event: &RelayEvent, out: &mut Vec<u8>) -> Result<(), Unsendable>;
 }
-
-/// The reason why an event cannot be written in a format.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct Unsendable(pub String);
 
 /// Returns a severity on the scale from 0 to 10 that SIEMs use, where 4 is medium and 7 high.
 const fn severity_of_ten(severity: Severity) -> u8 {

@@ -33,6 +33,7 @@ mod sender;
 mod socks;
 mod starttls;
 mod stream;
+mod target_checks;
 mod template;
 #[cfg(test)]
 mod testing;

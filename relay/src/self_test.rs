@@ -2,8 +2,8 @@
 
 use crate::{
     alert::{self, ChannelConfig, HeartbeatConfig},
-    conditions::{check_channel, check_output},
     config::{OutputConfig, RelayConfig},
+    target_checks::{check_channel, check_output},
 };
 use anyhow::Context as _;
 use netguard_daemon::{identity::Identity, ownership, self_test::SelfTestReport};

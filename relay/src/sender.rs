@@ -7,6 +7,7 @@ use crate::{
     installation::Installation,
     lease::LeaseKeeper,
     metrics::RelayMetrics,
+    target_checks::{check_files, check_server},
 };
 use netguard_daemon::{drain::Drain, readiness::Readiness};
 use netguard_proto::v1::{RelayCondition, RelayRank};
@@ -45,9 +46,9 @@ impl Sender {
                 .ranked(duty.rank, duty.condition)
                 .with_added_version(duty.added_version);
         let conditions = keeper.conditions();
-        drain.spawn_until_drain(conditions.clone().check_files(config.outputs, channels.clone()));
+        drain.spawn_until_drain(check_files(conditions.clone(), config.outputs, channels.clone()));
         for channel in &channels {
-            drain.spawn_until_drain(conditions.clone().check_server(channel.clone()));
+            drain.spawn_until_drain(check_server(conditions.clone(), channel.clone()));
         }
         // An invalid channel of another host or of a person must not stop the others. `check_files` reports it.
         channels.retain(|channel| alert::validate(slice::from_ref(channel), None).is_ok());

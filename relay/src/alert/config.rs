@@ -5,7 +5,6 @@ use super::{
     channel::Channel,
     schedule::{ReportInterval, Schedule},
     template::Template,
-    unreachable,
 };
 use crate::{address::Address, output::WebhookConfig, secret::unreadable_secret, tls::TlsConfig};
 use anyhow::Context as _;
@@ -21,6 +20,8 @@ use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
 /// Maximum number of channels. The cluster stores for each alert which of them have received it.
 const MAX_CHANNELS: usize = netguard_core::alert::MAX_CHANNELS;
+/// The kind of the alert that a relay creates itself when it cannot reach the cluster.
+pub(super) const UNREACHABLE_KIND: &str = "cluster_unreachable";
 
 /// A channel through which people are notified, and of what. A channel that fails for a minute passes its alerts on to the
 /// next one in the list.
@@ -130,10 +131,7 @@ impl ChannelConfig {
 
     /// Returns the selected kinds that are unknown to this version: those of newer coordinators, or mistakes.
     pub fn unknown_kinds(&self) -> impl Iterator<Item = &str> {
-        self.kinds
-            .iter()
-            .map(String::as_str)
-            .filter(|kind| !is_known_kind(kind) && *kind != unreachable::KIND)
+        self.kinds.iter().map(String::as_str).filter(|kind| !is_known_kind(kind) && *kind != UNREACHABLE_KIND)
     }
 
     /// Returns when the channel gets reports, if it does.

@@ -1,18 +1,19 @@
 //! A message about alerts, before a channel formats it.
 
-use super::text;
 use crate::foreign_text::plain;
 use netguard_core::{
-    alert::{Alert, Concern, Problem},
+    alert::{Alert, Concern, Headline, Problem},
     event::Severity,
     time::Timestamp,
 };
 use netguard_proto::json::{Report, format_iso};
 use serde::Serialize;
-use std::cmp::Reverse;
+use std::{cmp::Reverse, fmt::Write as _};
 
 /// Maximum number of alerts in a message.
 const MAX_ALERTS: usize = 1_000;
+/// Maximum number of alerts that a text describes.
+const MAX_DESCRIBED: usize = 20;
 
 /// A message about alerts of one kind. Webhooks receive it as JSON.
 #[derive(Debug, Clone, Serialize)]
@@ -124,9 +125,9 @@ impl Notice {
             at,
             incident: format!("{cluster}/{kind}"),
         };
-        notice.title = text::title(&notice);
-        notice.subject = text::subject(&notice);
-        notice.text = text::body(&notice);
+        notice.title = title(&notice);
+        notice.subject = subject(&notice);
+        notice.text = body(&notice);
         notice
     }
 
@@ -209,4 +210,95 @@ fn identifier(text: &str) -> String {
     let is_allowed =
         |character: char| character.is_ascii_alphanumeric() || matches!(character, '.' | '-' | '_');
     text.chars().map(|character| if is_allowed(character) { character } else { '-' }).collect()
+}
+
+/// Returns the title, such as `prod: warning: port_scan on web-1`.
+fn title(notice: &Notice) -> String {
+    let concern = match notice.alerts.as_slice() {
+        [alert] => match (alert.host.as_str(), alert.group.as_str()) {
+            ("", "") => String::new(),
+            ("", group) => format!(" in group {group}"),
+            (host, _) => format!(" on {host}"),
+        },
+        alerts => format!(", {} alerts", alerts.len() + notice.unlisted),
+    };
+    format!("{}: {}: {}{concern}", notice.cluster, state(notice), notice.kind)
+}
+
+fn state(notice: &Notice) -> &'static str {
+    if notice.alerts.iter().all(|alert| alert.is_over) { "over" } else { notice.severity.name() }
+}
+
+/// Returns the subject of a mail, such as `prod: warning: Port scan on web-1 from 203.0.113.7`. It begins like the title, by which
+/// people filter their mail.
+fn subject(notice: &Notice) -> Option<String> {
+    let first = notice.alerts.first()?;
+    let place =
+        if first.group.is_empty() { first.host.clone() } else { format!("hosts {}-…", first.group) };
+    let headline = Headline {
+        kind: &notice.kind,
+        summary: &first.summary,
+        place: &place,
+        sources: first.sources,
+        named_sources: &first.named_sources,
+    };
+    let more = match notice.alerts.len() + notice.unlisted {
+        1 => String::new(),
+        all => format!(", and {} more", all - 1),
+    };
+    Some(format!("{}: {}: {}{more}", notice.cluster, state(notice), headline.sentence()))
+}
+
+/// Returns the text of a message without a template.
+fn body(notice: &Notice) -> String {
+    let mut text = String::new();
+    for alert in notice.alerts.iter().take(MAX_DESCRIBED) {
+        describe(&mut text, alert);
+    }
+    let more = notice.alerts.len().saturating_sub(MAX_DESCRIBED) + notice.unlisted;
+    // Writing to a string cannot fail.
+    if more > 0 {
+        let _ = writeln!(text, "{more} more: netguard-admin alerts");
+    }
+    if let Some(open) = notice.alerts.iter().find(|alert| !alert.is_over) {
+        if !notice.remedy.is_empty() {
+            let _ = writeln!(text, "What to do: {}", notice.remedy);
+        }
+        let _ = write!(text, "To take care of it: netguard-admin alerts acknowledge {} --for 4h", open.id);
+    }
+    text
+}
+
+fn describe(text: &mut String, alert: &NoticeAlert) {
+    let concern = match (alert.host.as_str(), alert.group.as_str()) {
+        ("", "") => "cluster".to_owned(),
+        ("", group) => format!("group {group}"),
+        (host, _) => host.to_owned(),
+    };
+    let over = if alert.is_over { "over: " } else { "" };
+    let summary = alert.summary.strip_prefix(&format!("{concern}: ")).unwrap_or(&alert.summary);
+    let _ = writeln!(text, "{over}{concern}: {summary}");
+    if alert.sources > 0 {
+        let others = if alert.sources > alert.named_sources.len() as u64 { " and others" } else { "" };
+        let unit = if alert.sources == 1 { "attacker" } else { "attackers" };
+        let _ = writeln!(text, "  {} {unit}: {}{others}", alert.sources, alert.named_sources.join(", "));
+    }
+    let _ = writeln!(text, "  alert {}, since {}", alert.id, alert.first_at);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{super::tests::problem, *};
+
+    #[test]
+    fn a_message_about_an_open_problem_says_what_to_do() {
+        let has_remedy = |kind: &str, is_over: bool| {
+            let alert = problem(7, kind, "x");
+            let alerts = vec![NoticeAlert::new(&alert, is_over)];
+            let notice = Notice::new(("prod", kind, "1"), alert.severity, alerts, 1, alert.last_at);
+            notice.text.contains("What to do: ")
+        };
+        assert!(has_remedy("clock.off", false));
+        assert!(!has_remedy("clock.off", true) && !has_remedy("port_scan", false));
+    }
 }

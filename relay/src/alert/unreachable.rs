@@ -3,7 +3,7 @@
 
 use super::{
     channel::Sent,
-    config::ChannelConfig,
+    config::{ChannelConfig, UNREACHABLE_KIND},
     contact::Contact,
     notice::{Notice, NoticeAlert},
     now,
@@ -23,7 +23,6 @@ use tokio::{
     time::{Instant, sleep, timeout, timeout_at},
 };
 
-pub(super) const KIND: &str = "cluster_unreachable";
 /// Pause between two attempts at a channel.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// Time for which the answers of channels are awaited after contact has returned.
@@ -154,9 +153,14 @@ async fn send(config: ChannelConfig, notice: Notice) -> ChannelConfig {
 }
 
 fn notice(cluster: &str, host: &str, alert: &Alert, is_over: bool) -> Notice {
-    let name = format!("{KIND}.{host}.{}{}", alert.first_at.as_secs(), if is_over { ".over" } else { "" });
+    let name = format!(
+        "{UNREACHABLE_KIND}.{host}.{}{}",
+        alert.first_at.as_secs(),
+        if is_over { ".over" } else { "" }
+    );
     let alerts = vec![NoticeAlert::new(alert, is_over)];
-    let notice = Notice::new((cluster, KIND, &name), alert.severity, alerts, usize::from(!is_over), now());
+    let notice =
+        Notice::new((cluster, UNREACHABLE_KIND, &name), alert.severity, alerts, usize::from(!is_over), now());
     let text = if is_over {
         format!("The relay {host} reaches the cluster again.")
     } else {
@@ -165,13 +169,13 @@ fn notice(cluster: &str, host: &str, alert: &Alert, is_over: bool) -> Notice {
              Check on a coordinator: netguard-admin status"
         )
     };
-    Notice { text, incident: format!("{cluster}/{KIND}/{host}"), ..notice }
+    Notice { text, incident: format!("{cluster}/{UNREACHABLE_KIND}/{host}"), ..notice }
 }
 
 fn alert(host: &str, at: Timestamp) -> Alert {
     Alert {
         id: AlertId(0),
-        kind: KIND.to_owned(),
+        kind: UNREACHABLE_KIND.to_owned(),
         concern: Concern::Host(host.to_owned()),
         severity: Severity::Error,
         summary: "this relay reaches no coordinator".to_owned(),

@@ -6,6 +6,7 @@
 mod bucket;
 mod directory;
 mod file;
+mod finished_file;
 mod hdfs;
 mod open_files;
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Files in a bucket of Amazon S3 or of a compatible server. An upload is visible once it is complete.
 
-use super::open_files::FinishedFile;
+use super::finished_file::FinishedFile;
 use crate::{
     http::{HttpClient, MAX_ANSWER_BYTES, is_page, proxy_for, with_proxy},
     secret::SecretSource,

@@ -1,6 +1,6 @@
 //! Files in HDFS, by WebHDFS. Each is written under a hidden name, and renamed when it is complete.
 
-use super::{ParquetConfig, open_files::FinishedFile};
+use super::{ParquetConfig, finished_file::FinishedFile};
 use crate::{
     http::{Answer, HttpClient},
     output::Outcome,
