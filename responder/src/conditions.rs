@@ -1,6 +1,6 @@
 //! Conditions on a host that need an operator's attention but do not stop the responder.
 
-use crate::host::SessionsSeen;
+use crate::sessions_seen::SessionsSeen;
 use netguard_access::apache;
 use netguard_core::{
     alert::{DECISIONS_WITHHELD, ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_MOVED, Problem},

@@ -9,14 +9,17 @@
 //! An open connection to port 22 is no login, since a client that guesses passwords has one too. Only a
 //! session counts (see `sessions`).
 
+pub(crate) mod connection;
 mod management;
 pub(crate) mod parse;
 mod sessions;
 
+pub use crate::sessions_seen::SessionsSeen;
 use crate::{
     backend::MAX_MANAGEMENT_CONNECTIONS, clock::now, connections::diag, decoys::DecoySockets,
     forward_auth::ForwardAuth, nginx_check::NginxCheck,
 };
+use connection::Connection;
 pub use management::Management;
 use netguard_client::known_coordinators::KnownCoordinators;
 use netguard_core::{
@@ -28,10 +31,7 @@ use netguard_daemon::{
     ticks,
 };
 use netguard_proto::convert::Condition;
-use parse::{
-    Connection, TcpSocket, TcpState, gateways_ipv4, gateways_ipv6, nameservers, tcp_sockets, udp_servers,
-};
-pub use sessions::SessionsSeen;
+use parse::{TcpSocket, TcpState, gateways_ipv4, gateways_ipv6, nameservers, tcp_sockets, udp_servers};
 use sessions::{Login, Logins, Sessions, changed_at};
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -43,6 +43,7 @@ pub mod reachability;
 mod report;
 pub mod self_test;
 mod service;
+mod sessions_seen;
 mod site_checks;
 pub mod site_probe;
 mod stopped_totals;

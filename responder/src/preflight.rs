@@ -6,6 +6,7 @@ mod data_paths;
 mod filters;
 mod interfaces;
 mod leaks;
+mod names;
 mod saved_rules;
 mod surroundings;
 

@@ -3,7 +3,10 @@
 
 use crate::{
     decoys::DecoySockets,
-    host::parse::{Connection, TcpSocket, TcpState},
+    host::{
+        connection::Connection,
+        parse::{TcpSocket, TcpState},
+    },
 };
 use netguard_core::{known_peers::ConnectionSample, net::canonical};
 use netguard_netlink::{

@@ -4,7 +4,7 @@
 //! configured ones. An open connection to the SSH port is not enough: a client that guesses passwords has one
 //! too, and a block has to end it.
 
-use super::parse::Connection;
+use super::connection::Connection;
 use netguard_core::net::Prefix;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, de::Error as _};

@@ -1,17 +1,12 @@
 //! Pure parsers for text files of the kernel and the resolver. They skip malformed lines.
 
-use super::sessions::{session_address, utmp_logins};
+use super::{
+    connection::Connection,
+    sessions::{session_address, utmp_logins},
+};
 use netguard_core::net::canonical;
 use netguard_daemon::host::{Server, every_server};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-
-/// A TCP connection as this host sees it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Connection {
-    pub remote: IpAddr,
-    pub remote_port: u16,
-    pub local_port: u16,
-}
 
 /// Returns the gateways of default routes in `/proc/net/route`, which have destination and mask 0. The
 /// addresses there are numbers in the host's byte order.

@@ -8,7 +8,8 @@
 //! Invariant: a session protects a connection only if that was open when the session was first seen, and for
 //! as long as it stays open. A later connection from the same address may be another user's.
 
-use super::parse::Connection;
+use super::connection::Connection;
+use crate::sessions_seen::SessionsSeen;
 use netguard_core::net::canonical;
 use netguard_daemon::host::{Files, read_prefix};
 use std::{
@@ -47,18 +48,6 @@ pub(super) struct Logins {
     has_host_names: bool,
     /// Whether a session's file has an unknown format, perhaps of a later systemd-logind.
     has_unknown_format: bool,
-}
-
-/// Which SSH sessions can be recognised on this host.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum SessionsSeen {
-    /// All of them, or nobody can log in by SSH.
-    #[default]
-    All,
-    /// Only those with a terminal; with the reason and a solution.
-    OnlyTerminals(&'static str),
-    /// None of them; with the reason and a solution.
-    None(&'static str),
 }
 
 impl Logins {

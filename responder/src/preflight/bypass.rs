@@ -4,11 +4,9 @@ use super::{
     Note, Severity,
     data_paths::{receives_from_outside, returns_packets},
     filters::Filter,
+    names::join_names,
     surroundings::{Surroundings, Xdp},
 };
-
-/// Maximum number of names in one message, which then gives the number of further ones.
-const MAX_NAMES: usize = 8;
 
 /// Reports what bypasses the hooks, or could.
 pub(super) fn find_bypasses(surroundings: &Surroundings) -> Vec<Note> {
@@ -195,13 +193,6 @@ fn report_filters(surroundings: &Surroundings, note: &mut impl FnMut(&str, Sever
     }
 }
 
-/// Joins the first names, and appends the number of further ones.
-pub(super) fn join_names(all: &[String]) -> String {
-    let more = all.len().saturating_sub(MAX_NAMES);
-    let first = all.iter().take(MAX_NAMES).map(String::as_str).collect::<Vec<_>>().join(", ");
-    if more == 0 { first } else { format!("{first} and {more} more") }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -256,11 +247,5 @@ mod tests {
         for (text, (start, fragment)) in reported.iter().zip(expected) {
             assert!(text.starts_with(start) && text.contains(fragment), "{text}");
         }
-    }
-
-    #[test]
-    fn many_interfaces_are_summarised() {
-        let all: Vec<String> = (0..10_000).map(|n| format!("veth{n}")).collect();
-        assert!(join_names(&all).ends_with("veth7 and 9992 more"));
     }
 }

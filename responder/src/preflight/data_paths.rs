@@ -1,6 +1,6 @@
 //! Finds the data paths that can deliver or forward received packets without the firewall.
 
-use super::{Direction, Interfaces, Link, bypass::join_names};
+use super::{Direction, Interfaces, Link, names::join_names};
 use crate::config::EbpfMode;
 use std::{
     collections::{BTreeMap, BTreeSet},
