@@ -5,7 +5,7 @@ use crate::{
     capture::{Filter, InterfaceSelection, LiveOptions, RingOptions, SourceKind},
     logs::{LogsConfig, ZeekSettings},
     pipeline::{ChecksumPolicy, PipelineSettings},
-    privileges::Prepared,
+    prepared::Prepared,
     records::{self, RecordsConfig},
 };
 use anyhow::Context as _;

@@ -18,6 +18,7 @@ mod local_clock;
 mod log_access;
 mod logged_clients;
 mod metrics;
+mod path_pattern;
 mod position;
 mod proxies;
 mod readers;
@@ -30,6 +31,7 @@ mod self_test;
 mod source;
 mod standing_file;
 mod statuses;
+mod symbol;
 mod understanding;
 mod witness;
 
@@ -43,7 +45,7 @@ pub use discovery::{LogSettings, NamedFiles};
 pub use engine::{EngineSettings, LogEngine, ReplaySensor, ZeekSettings, addresses_in};
 pub(crate) use geoip::check_database;
 pub use kept_lines::{KeptLine, KeptLines, kept_lines};
-pub use line::{Author, Line, LineBatch, LogId, MAX_LINE_BYTES, Symbol};
+pub use line::{Author, Line, LineBatch, LogId, MAX_LINE_BYTES};
 pub use listen::{ForwardListen, InvalidListen, SyslogListen, SyslogTransport};
 pub use local_clock::local_clock;
 pub use log_access::is_served_log;
@@ -59,5 +61,6 @@ pub use source::{
     ExportParser, InvalidExport, InvalidFrame, InvalidMessage, JournalEntry, LineSink, MAX_MESSAGE_BYTES,
     MessageEnd, Stopped, SyslogFrames, count_forward_lines, take_local_records,
 };
+pub use symbol::Symbol;
 pub use understanding::{NotUnderstood, pattern};
 pub use witness::{Connection, Witness};

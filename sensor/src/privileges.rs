@@ -1,5 +1,7 @@
 //! The rights that the sensor gives up once it can capture, and what it opens before, since it could not do that later.
 
+pub use crate::prepared::Prepared;
+
 use crate::{
     capture::{InterfaceSelection, MIN_RING_BYTES, PacketSockets, SourceKind},
     config::SensorConfig,
@@ -10,8 +12,7 @@ use crate::{
 use netguard_daemon::privileges::{
     CapabilitySet, Needs, Programs, Restrictions, Sandbox, capabilities, restrict,
 };
-use netguard_detect::fragments::MalformedFragment;
-use std::{env, io, path::PathBuf};
+use std::{env, path::PathBuf};
 
 /// Sockets for interfaces that appear later, besides two for each that exists: one for its ring, and one for a larger ring
 /// that replaces it. Hosts get more than a few interfaces only by containers and virtual machines.
@@ -19,47 +20,8 @@ const SPARE_SOCKETS: usize = 8;
 /// Names that containers and virtual machines give to their interfaces.
 const OF_CONTAINERS: [&str; 5] = ["veth0", "cali0", "lxc0", "tap0", "vnet0"];
 
-/// What needs a capability and was done before the sensor gave it up. By default nothing: then the sensor does it when it
-/// needs it.
-#[derive(Debug, Clone, Default)]
-pub struct Prepared {
-    pub(crate) sockets: PacketSockets,
-    pub(crate) malformed_fragments: Option<MalformedFragment>,
-}
-
 /// The environment variable by which a sensor that has to start again passes on what it has prepared.
 const PREPARED: &str = "NETGUARD_SENSOR_PREPARED";
-
-impl Prepared {
-    /// Does what needs a capability, or returns `None` if the sensor has to keep it.
-    fn now(config: &SensorConfig) -> Option<Self> {
-        let sockets = open_sockets(config)?;
-        Some(Self { sockets, malformed_fragments: host_kernel::probe_malformed_ipv6_fragment().ok() })
-    }
-
-    /// Encodes this for [`Self::take_over`].
-    ///
-    /// Errors: the sockets cannot be passed on.
-    fn hand_over(&self) -> io::Result<String> {
-        let fragments = match self.malformed_fragments {
-            Some(MalformedFragment::DropsDatagram) => "datagram",
-            Some(MalformedFragment::DropsFragment) => "fragment",
-            None => "unknown",
-        };
-        Ok(format!("{fragments}:{}", self.sockets.hand_over()?))
-    }
-
-    /// Takes over what this process has prepared before it started again; `None` if it did not.
-    fn take_over(encoded: &str) -> Option<Self> {
-        let (fragments, sockets) = encoded.split_once(':')?;
-        let malformed_fragments = match fragments {
-            "datagram" => Some(MalformedFragment::DropsDatagram),
-            "fragment" => Some(MalformedFragment::DropsFragment),
-            _ => None,
-        };
-        Some(Self { sockets: PacketSockets::take_over(sockets).ok()?, malformed_fragments })
-    }
-}
 
 /// Opens the sockets for all interfaces, and then gives up the rights that the sensor does not need any more. Only for a
 /// process that has no other threads yet.
@@ -69,7 +31,7 @@ pub(crate) fn prepare(config: &SensorConfig) -> (Prepared, Restrictions) {
     if config.sandbox == Sandbox::On {
         if let Some(before) = env::var(PREPARED).ok().and_then(|encoded| Prepared::take_over(&encoded)) {
             prepared = before;
-        } else if let Some(now) = Prepared::now(config) {
+        } else if let Some(now) = prepare_now(config) {
             if !capabilities::can_be_changed()
                 && let Ok(encoded) = now.hand_over()
             {
@@ -84,6 +46,12 @@ pub(crate) fn prepare(config: &SensorConfig) -> (Prepared, Restrictions) {
     // Those of its logs are covered by the capability that it keeps for them.
     let restrictions = restrict(config.sandbox, &needs, || true);
     (prepared, restrictions)
+}
+
+/// Does what needs a capability, or returns `None` if the sensor has to keep it.
+fn prepare_now(config: &SensorConfig) -> Option<Prepared> {
+    let sockets = open_sockets(config)?;
+    Some(Prepared { sockets, malformed_fragments: host_kernel::probe_malformed_ipv6_fragment().ok() })
 }
 
 /// Returns what the sensor needs after its start, besides capturing.

@@ -9,6 +9,7 @@ pub(crate) mod input;
 mod pcap;
 mod pcapng;
 mod snoop;
+mod start;
 mod unread_frames;
 
 pub use clock::FrameClock;

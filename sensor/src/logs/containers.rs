@@ -21,7 +21,7 @@ pub use engines::is_port_of_container;
 pub(super) use programs::program_of_image;
 pub(super) use unwrapping::Unwrapper;
 
-use super::{LineSink, Log, LogFault, LogFileConfig, LogsConfig, NewLog, discovery::matching_paths};
+use super::{LineSink, Log, LogFault, LogFileConfig, LogsConfig, NewLog, path_pattern::matching_paths};
 use container::Output;
 use netguard_detect::logs::AccessFormat;
 use recognition::Recognition;

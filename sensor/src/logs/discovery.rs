@@ -1,11 +1,9 @@
 //! Finds the log files of this host: those of the configuration, and those of the services that have a parser.
 
-mod pattern;
 mod service_logs;
 mod service_settings;
 mod web_settings;
 
-pub(super) use pattern::matching_paths;
 pub(super) use service_logs::WantedLogs;
 pub use service_settings::LogSettings;
 pub use web_settings::NamedFiles;
@@ -14,7 +12,8 @@ use super::{
     config::{LogFileConfig, LogsConfig},
     containers::Containers,
     log_access,
-    rotated_name::{is_compressed, is_rotated},
+    path_pattern::matching_paths,
+    rotated_name::{is_compressed, without_rotated},
     services::{LOGIN_LOGS, SERVICES},
 };
 use crate::{capture::Wake, switch::Switch};
@@ -22,10 +21,7 @@ use netguard_detect::logs::AccessFormat;
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::ErrorKind,
-    os::{
-        fd::{AsFd as _, BorrowedFd},
-        unix::ffi::OsStrExt as _,
-    },
+    os::fd::{AsFd as _, BorrowedFd},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
@@ -286,21 +282,6 @@ pub(super) fn program_of(path: &Path) -> &'static str {
             service.map_or("", |service| service.program)
         }
     }
-}
-
-/// Removes rotated files if their log is among the paths too, in the same directory or, with logrotate's `olddir`, above.
-pub(super) fn without_rotated(paths: Vec<PathBuf>) -> Vec<PathBuf> {
-    let is_earlier = |path: &PathBuf| {
-        let has_digit = path.file_name().is_some_and(|name| name.as_bytes().iter().any(u8::is_ascii_digit));
-        let is_its_log = |log: &PathBuf| {
-            let (name, log_name) =
-                (path.file_name().unwrap_or_default(), log.file_name().unwrap_or_default());
-            is_rotated(name.as_bytes(), log_name.as_bytes())
-                && log.parent().is_some_and(|above| path.starts_with(above))
-        };
-        has_digit && paths.iter().any(is_its_log)
-    };
-    paths.iter().filter(|path| !is_earlier(path)).cloned().collect()
 }
 
 /// Removes compressed files. If there are no others, keeps the first one, so that it is reported.

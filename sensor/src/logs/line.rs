@@ -1,10 +1,10 @@
 //! A line of a log, as sources send it to the engine.
 
-use super::position::PositionMark;
+use super::{position::PositionMark, symbol::Symbol};
 use bytes::Bytes;
 use netguard_core::{logs::Program, time::Timestamp};
 use netguard_detect::logs::MAX_RECORD_BYTES;
-use std::{net::IpAddr, sync::Arc};
+use std::net::IpAddr;
 
 /// Longest text of a line in bytes. The rest of a longer line is skipped and counted.
 pub const MAX_LINE_BYTES: usize = 64 << 10;
@@ -35,9 +35,6 @@ pub(super) fn without_hole(text: &[u8]) -> &[u8] {
 pub(super) fn is_expected_header(name: &[u8], program: &[u8]) -> bool {
     name == program || Program::from_name(name).is_some() && Program::from_name(program).is_some()
 }
-
-/// A name that many lines share.
-pub type Symbol = Arc<str>;
 
 /// The number of a log, by which [`Logs`](super::Logs) finds it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -10,7 +10,7 @@ use netguard_daemon::replace;
 pub use stored::{FilePosition, InvalidPositions, LogPosition, StoredPositions};
 pub(super) use stored::{advance_file, digest};
 
-use super::line::Symbol;
+use super::symbol::Symbol;
 use std::{
     fs::{self, File},
     io::{self, Read as _},

@@ -2,9 +2,10 @@
 
 use super::{
     containers::{Container, FORMAT_KEY, PROGRAM_KEY},
-    line::{Line, LogId, Symbol},
+    line::{Line, LogId},
     logged_clients::LoggedClients,
     metrics::{LogMetrics, ProgramCounters},
+    symbol::Symbol,
     understanding::{NotUnderstood, Understanding},
 };
 use netguard_core::logs::{LogState, Program};

@@ -1,6 +1,9 @@
 //! Recognises the names that logrotate gives to the older files of a log.
 
-use std::{os::unix::ffi::OsStrExt as _, path::Path};
+use std::{
+    os::unix::ffi::OsStrExt as _,
+    path::{Path, PathBuf},
+};
 
 /// Ending of the compressed files that can be read. These are the ones that logrotate creates by default.
 const COMPRESSED: &[u8] = b".gz";
@@ -20,6 +23,21 @@ pub(super) fn is_compressed(path: &Path) -> bool {
 pub(super) fn is_rotated_path(path: &Path, log: &Path) -> bool {
     let (Some(name), Some(log_name)) = (path.file_name(), log.file_name()) else { return false };
     path.parent() == log.parent() && is_rotated(name.as_bytes(), log_name.as_bytes())
+}
+
+/// Removes rotated files if their log is among the paths too, in the same directory or, with logrotate's `olddir`, above.
+pub(super) fn without_rotated(paths: Vec<PathBuf>) -> Vec<PathBuf> {
+    let is_earlier = |path: &PathBuf| {
+        let has_digit = path.file_name().is_some_and(|name| name.as_bytes().iter().any(u8::is_ascii_digit));
+        let is_its_log = |log: &PathBuf| {
+            let (name, log_name) =
+                (path.file_name().unwrap_or_default(), log.file_name().unwrap_or_default());
+            is_rotated(name.as_bytes(), log_name.as_bytes())
+                && log.parent().is_some_and(|above| path.starts_with(above))
+        };
+        has_digit && paths.iter().any(is_its_log)
+    };
+    paths.iter().filter(|path| !is_earlier(path)).cloned().collect()
 }
 
 /// Whether a name is that of an older file of a log: `access.log.1`, `access.log-20261224`, `access.log.2.gz`, or

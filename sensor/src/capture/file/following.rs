@@ -1,17 +1,15 @@
 //! What follows the last record of a capture: zero bytes, or another capture that `cat` joined to it.
 
-use super::{CaptureFile, FileError, pcap, pcapng, read_up_to, snoop};
+use super::{
+    CaptureFile, FileError, pcapng, read_up_to,
+    start::{SNOOP_MAGIC, is_capture_start, is_pcap_magic},
+};
 use std::io::{Cursor, Read};
 
 /// Bytes by which the header of a capture differs from that of a record.
 const START_BYTES: usize = 16;
 /// Most bytes that are searched at a time for the end of zeros. A preallocated file may have gigabytes of them.
 const MAX_SEARCHED_BYTES: usize = 64 << 10;
-
-/// Returns whether a capture begins here, and no record: its lengths would be zero or too large.
-pub(super) fn is_capture_start(bytes: &[u8]) -> bool {
-    pcap::is_start(bytes) || pcapng::is_start(bytes) || snoop::is_start(bytes)
-}
 
 impl<R: Read> CaptureFile<R> {
     /// Reads the header of a capture in any format.
@@ -22,8 +20,8 @@ impl<R: Read> CaptureFile<R> {
         self.block.clear();
         match start.first_chunk::<4>() {
             Some(&pcapng::SECTION_HEADER) => self.read_section_header(),
-            Some(&snoop::MAGIC) => self.read_snoop_header(),
-            Some(magic) if pcap::is_magic(*magic) => self.read_pcap_header(),
+            Some(&SNOOP_MAGIC) => self.read_snoop_header(),
+            Some(magic) if is_pcap_magic(*magic) => self.read_pcap_header(),
             None if start.is_empty() => Err(FileError::Empty),
             _ => Err(FileError::Magic { magic: start }),
         }
@@ -59,7 +57,7 @@ impl<R: Read> CaptureFile<R> {
     /// again.
     pub(super) fn is_past_records(&mut self) -> Result<bool, FileError> {
         let may_begin_capture = self.block.first_chunk::<4>().is_some_and(|start| {
-            *start == pcapng::SECTION_HEADER || *start == snoop::MAGIC || pcap::is_magic(*start)
+            *start == pcapng::SECTION_HEADER || *start == SNOOP_MAGIC || is_pcap_magic(*start)
         });
         let is_past = if may_begin_capture {
             let following = self.look_ahead(START_BYTES)?.to_vec();

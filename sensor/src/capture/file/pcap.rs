@@ -1,6 +1,6 @@
 //! pcap (draft-ietf-opsawg-pcap): a file header, then one record for each frame.
 
-use super::{CaptureFile, CaptureFormat, FileError, FrameLocation, following::is_capture_start};
+use super::{CaptureFile, CaptureFormat, FileError, FrameLocation, start::is_capture_start};
 use netguard_core::time::Timestamp;
 use pcap_parser::parse_pcap_header;
 use std::io::Read;
@@ -15,24 +15,6 @@ const RECORD_HEADER: usize = 16;
 const RECORD_HEADERS: [usize; 3] = [16, 20, 24];
 /// The same in files with the magic number of Kuznetzov's variant.
 const MODIFIED_RECORD_HEADERS: [usize; 3] = [24, 28, 16];
-
-/// Whether a file that begins with these bytes is a pcap file: in either byte order, with micro- or nanoseconds, or of
-/// Kuznetzov's variant.
-pub(super) fn is_magic(start: [u8; 4]) -> bool {
-    matches!(
-        u32::from_be_bytes(start),
-        0xa1b2_c3d4 | 0xd4c3_b2a1 | 0xa1b2_3c4d | 0x4d3c_b2a1 | 0xa1b2_cd34 | 0x34cd_b2a1
-    )
-}
-
-/// Returns whether a file header begins here. After its version it has two fields that are always zero, where a record
-/// has its lengths.
-pub(super) fn is_start(bytes: &[u8]) -> bool {
-    bytes.split_first_chunk::<4>().is_some_and(|(magic, rest)| {
-        let has_version = matches!(rest, [2, 0, _, 0, ..] | [0, 2, 0, _, ..]);
-        is_magic(*magic) && has_version && rest.get(4..12).is_some_and(|fields| fields == [0_u8; 8])
-    })
-}
 
 impl<R: Read> CaptureFile<R> {
     pub(super) fn read_pcap_header(&mut self) -> Result<(), FileError> {

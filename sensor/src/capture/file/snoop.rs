@@ -4,14 +4,8 @@ use super::{CaptureFile, CaptureFormat, FileError, FrameLocation, pcap::MAX_FRAM
 use netguard_core::time::Timestamp;
 use std::io::Read;
 
-pub(super) const MAGIC: [u8; 4] = *b"snoo";
 const HEADER: usize = 16;
 const RECORD_HEADER: usize = 24;
-
-/// Returns whether a file header begins here.
-pub(super) fn is_start(bytes: &[u8]) -> bool {
-    bytes.starts_with(b"snoop\0\0\0\0\0\0\x02")
-}
 
 impl<R: Read> CaptureFile<R> {
     pub(super) fn read_snoop_header(&mut self) -> Result<(), FileError> {

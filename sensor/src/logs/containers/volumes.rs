@@ -6,7 +6,7 @@ use super::{
     container::Mount,
     files::{entries, name_of},
 };
-use crate::logs::discovery::without_rotated;
+use crate::logs::rotated_name::without_rotated;
 use std::{
     fs,
     io::{self, ErrorKind},

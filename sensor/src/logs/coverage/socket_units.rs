@@ -1,6 +1,6 @@
 //! Finds the ports on which systemd listens for a service, as with `ssh.socket` (systemd.socket(5)).
 
-use crate::logs::discovery::matching_paths;
+use crate::logs::path_pattern::matching_paths;
 use std::{collections::BTreeMap, fs, path::Path};
 
 /// The directories with units, in the order in which their drop-ins apply.

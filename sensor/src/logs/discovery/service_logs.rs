@@ -1,8 +1,10 @@
 //! Finds the log files of the services in [`SERVICES`].
 
-use super::{Discovery, LogSettings, matching_paths, web_settings::read_settings, without_rotated};
+use super::{Discovery, LogSettings, web_settings::read_settings};
 use crate::logs::{
     log_access,
+    path_pattern::matching_paths,
+    rotated_name::without_rotated,
     services::{COMPLETE_LOGS, LOGIN_LOGS, SERVICES, Service},
 };
 use std::{

@@ -1,6 +1,6 @@
 //! Finds the access logs that the settings of nginx and Apache name.
 
-use super::pattern::matching_paths;
+use crate::logs::path_pattern::matching_paths;
 use std::{
     collections::BTreeSet,
     fs::File,

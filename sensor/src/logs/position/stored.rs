@@ -1,6 +1,6 @@
 //! The stored form of positions. docs/guarantees.md lists its versions.
 
-use crate::logs::line::Symbol;
+use crate::logs::symbol::Symbol;
 use netguard_core::{content::ContentDigest, time::Timestamp};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, time::Duration};

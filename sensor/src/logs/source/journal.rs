@@ -18,10 +18,11 @@ use super::{LineSink, StopSignal, Stopped};
 use crate::logs::{
     containers::program_of_image,
     discovery::Discovery,
-    line::{Author, Line, LineBatch, Symbol},
+    line::{Author, Line, LineBatch},
     logged_clients::JOURNAL as NAME,
     position::{LogPosition, PositionMark, Positions},
     registry::{Log, NewLog},
+    symbol::Symbol,
 };
 use containers::ContainerEntries;
 use netguard_daemon::backoff::Backoff;

@@ -3,9 +3,10 @@
 use super::{
     super::{
         containers::Unwrapper,
-        line::{Author, Line, LineBatch, MAX_LINE_BYTES, Symbol},
+        line::{Author, Line, LineBatch, MAX_LINE_BYTES},
         position::PositionMark,
         registry::Log,
+        symbol::Symbol,
     },
     LineSink, Stopped,
 };

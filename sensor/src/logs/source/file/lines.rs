@@ -4,9 +4,10 @@
 use super::{open_file::OpenFile, splitter::SplitLines};
 use crate::logs::{
     containers::Unwrapper,
-    line::{Author, Line, MAX_LINE_BYTES, Symbol, is_expected_header, line_text},
+    line::{Author, Line, MAX_LINE_BYTES, is_expected_header, line_text},
     local_clock::local_clock,
     registry::{Log, LogFault},
+    symbol::Symbol,
 };
 use bytes::Bytes;
 use netguard_core::logs::{LogState, Program};

@@ -11,7 +11,7 @@ use std::{
 const MAX_PATHS: usize = 4_096;
 
 /// Returns the existing paths that match. A path without `*` is returned whether it exists or not.
-pub(in crate::logs) fn matching_paths(pattern: &Path) -> Vec<PathBuf> {
+pub(super) fn matching_paths(pattern: &Path) -> Vec<PathBuf> {
     let mut found = vec![PathBuf::new()];
     let is_pattern = pattern.as_os_str().as_bytes().contains(&b'*');
     for component in pattern.components() {
