@@ -13,6 +13,7 @@ mod fallback;
 mod finding;
 mod first_host;
 mod foreground;
+mod format;
 mod health;
 pub(crate) mod hook;
 mod host;

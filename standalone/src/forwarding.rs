@@ -1,7 +1,7 @@
 //! Gives `netguard` the commands of `netguard-admin`, so that people need to know only one program.
 
 use crate::{
-    cli::Cli,
+    arguments::Cli,
     fleet::{Place, hook, member},
     trace::Trace,
 };

@@ -6,6 +6,7 @@
 
 mod admin;
 pub mod app;
+mod arguments;
 mod cleanup;
 pub mod cli;
 pub mod config;

@@ -1,18 +1,14 @@
 //! Renders the manual pages and shell completions of every program from its command line, for the package.
 
+pub use crate::arguments::PagesArgs;
+
 use anyhow::Context as _;
-use clap::{Args, Command, CommandFactory as _};
+use clap::{Command, CommandFactory as _};
 use clap_complete::{Shell, generate};
 use std::{
     fs::{self, File},
     path::{Path, PathBuf},
 };
-
-#[derive(Debug, Clone, Args)]
-pub struct PagesArgs {
-    /// Directory to write to; the package installs it as /usr/share
-    into: PathBuf,
-}
 
 /// Returns the command lines of all installed programs.
 #[must_use]

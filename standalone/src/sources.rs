@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 pub(crate) const SETTINGS_DIR: &str = "/etc/netguard";
+pub(crate) const HOME: &str = "/var/lib/netguard";
 pub(crate) const DATA_DIR: &str = "/var/lib/netguard/standalone";
 pub(crate) const FILE: &str = "netguard.yaml";
 /// The name of that file up to 0.4.0, on hosts that were alone.

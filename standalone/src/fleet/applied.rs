@@ -4,12 +4,16 @@
 
 use super::{
     address,
-    finding::{HOME, resolved},
+    finding::resolved,
     host::{Host, ROLES},
     processes::is_older_than,
     rights, settings_file,
 };
-use crate::{options::Options, shares, sources::insert};
+use crate::{
+    options::Options,
+    shares,
+    sources::{HOME, insert},
+};
 use anyhow::Context as _;
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;

@@ -8,13 +8,14 @@ mod answers;
 pub(super) use answers::Answers;
 
 use super::{
-    host::{AGENTS, Host},
+    host::{AGENTS, Host, Place},
     state::{Damaged, Others, Removed, Replaced, State},
 };
 use answers::Listing;
 use netguard_client::membership::Refusal;
 use netguard_cluster::unfit::{Cause, Unfit};
 use netguard_core::identity::Role;
+use netguard_daemon::remark;
 
 /// The sources of a diagnosis.
 #[derive(Debug, Clone, Copy)]
@@ -146,6 +147,20 @@ impl Host {
             _ if self.is_alone() => State::Alone,
             _ if roles.contains(&Role::Coordinator) => State::Coordinator,
             _ => State::Member,
+        }
+    }
+}
+
+impl Place {
+    /// Prints the diagnosis and its remedy, if NetGuard is set up on this host and something is wrong with it.
+    pub(crate) async fn remark_state(&self, queries_fleet: bool) {
+        let Ok(host) = Host::find(self, None) else { return };
+        let scope = if queries_fleet { Scope::Fleet(&[]) } else { Scope::Local };
+        if let Ok(Diagnosis { state, .. }) = host.diagnose(scope).await
+            && !state.is_healthy()
+            && state != State::New
+        {
+            remark!("{}", host.advice(&state));
         }
     }
 }

@@ -4,13 +4,12 @@
 
 use super::{
     address::listener_for,
-    finding::HOME,
     first_host::{self, FirstHost},
     host::{FORMER_MARK, Host, Place, ROLES},
     record::{Pending, Record},
     rights,
 };
-use crate::{console::check_port, options::from_this_host};
+use crate::{console::check_port, options::from_this_host, sources::HOME};
 use anyhow::Context as _;
 use netguard_client::known_coordinators::remember_enrolment;
 use netguard_cluster::{node::HostPort, recover};

@@ -8,7 +8,7 @@ use super::{
     record::Record,
     service::{Service, UNIT, has_units, systemctl},
 };
-use crate::sources::{DATA_DIR, FILE, SETTINGS_DIR, Sources};
+use crate::sources::{DATA_DIR, FILE, HOME, SETTINGS_DIR, Sources};
 use netguard_cluster::node::DataDir;
 use netguard_core::identity::Role;
 use netguard_daemon::ownership::check_only_root_writes;
@@ -16,8 +16,6 @@ use std::{
     collections::BTreeMap,
     path::{Path, PathBuf, absolute},
 };
-
-pub(super) const HOME: &str = "/var/lib/netguard";
 
 impl Host {
     /// `config` is the file of a `netguard run` that has stopped.

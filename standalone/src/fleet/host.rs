@@ -1,7 +1,6 @@
 //! Where the roles of this host have their settings and data, and what runs them.
 
 use super::{
-    diagnosis::{Diagnosis, Scope},
     foreground, health,
     processes::Invocation,
     record::Record,
@@ -9,7 +8,7 @@ use super::{
     settings_file,
     state::State,
 };
-use crate::{admin::Admin, options::Options};
+use crate::{admin::Admin, options::Options, sources::HOME};
 use anyhow::Context as _;
 use clap::Args;
 use netguard_client::machine;
@@ -24,7 +23,7 @@ use netguard_daemon::{
     config::layers,
     identity::{Identity, IdentityDir},
     ownership::check_only_root_writes,
-    remark, say,
+    say,
 };
 use netguard_relay::config::RelayConfig;
 use netguard_responder::{config::ResponderConfig, emergency_stop::EmergencyStop};
@@ -70,18 +69,6 @@ impl Place {
 
     fn roles(&self) -> anyhow::Result<Vec<Role>> {
         Host::find(self, None)?.roles()
-    }
-
-    /// Prints the diagnosis and its remedy, if NetGuard is set up on this host and something is wrong with it.
-    pub(crate) async fn remark_state(&self, queries_fleet: bool) {
-        let Ok(host) = Host::find(self, None) else { return };
-        let scope = if queries_fleet { Scope::Fleet(&[]) } else { Scope::Local };
-        if let Ok(Diagnosis { state, .. }) = host.diagnose(scope).await
-            && !state.is_healthy()
-            && state != State::New
-        {
-            remark!("{}", host.advice(&state));
-        }
     }
 
     /// Returns a mistake in the settings that keeps this host from starting.
@@ -315,9 +302,8 @@ impl Host {
             return common.stop().await;
         }
         let running = foreground::find(Some(&self.record.data_dir));
-        let is_plain = |(_, found): &(_, Invocation)| {
-            found.arguments == ["run"] && self.home.as_os_str() == super::finding::HOME
-        };
+        let is_plain =
+            |(_, found): &(_, Invocation)| found.arguments == ["run"] && self.home.as_os_str() == HOME;
         if let Some((_, invocation)) = running.or_else(|| foreground::find(None).filter(is_plain)) {
             Service::Process { invocation, log: PathBuf::new() }.stop().await?;
         }

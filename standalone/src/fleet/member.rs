@@ -2,8 +2,8 @@
 
 use super::{
     Status,
+    format::Format,
     host::{Host, Place},
-    status::Format,
 };
 use anyhow::Context as _;
 use clap::{ArgMatches, ValueEnum as _, parser::ValueSource};

@@ -1,11 +1,11 @@
 //! `netguard migrate fail2ban`: shows what it can take over from fail2ban, and carries that out.
 
 use super::{
+    format::Format,
     host::{Host, Place},
     question::is_agreed,
     service::POLL_EVERY,
     settings_file,
-    status::Format,
 };
 use crate::admin::Admin;
 use anyhow::Context as _;

@@ -5,10 +5,10 @@ mod namespace;
 mod trial;
 
 use super::{
+    format::Format,
     host::{Host, Place},
     rights,
     service::{Service, systemctl},
-    status::Format,
 };
 use anyhow::Context as _;
 use clap::Args;

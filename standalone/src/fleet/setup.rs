@@ -12,12 +12,12 @@ pub(super) use options::SetupOptions;
 use super::{
     diagnosis::Scope,
     entering::Caller,
+    format::Format,
     host::Host,
     record::Record,
     service::{POLL_EVERY, Service, UNIT, systemctl},
     settings_file,
     state::State,
-    status::Format,
 };
 use crate::console::check_port;
 use anyhow::Context as _;

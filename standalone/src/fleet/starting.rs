@@ -3,14 +3,13 @@
 use super::{
     address,
     entering::Caller,
-    finding::HOME,
     first_host,
     host::{Host, Place},
     record::Record,
     service::{UNIT, systemctl},
     setup::{Setup, SetupOptions, supervise},
 };
-use crate::{options::Options, run::Run};
+use crate::{options::Options, run::Run, sources::HOME};
 use clap::Subcommand;
 use netguard_daemon::{
     drain::Drain,

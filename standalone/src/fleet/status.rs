@@ -2,22 +2,17 @@
 
 use super::{
     diagnosis::{Diagnosis, Scope},
+    format::Format,
     host::{Host, Place},
     state::State,
 };
-use clap::{Args, ValueEnum};
+use clap::Args;
 use netguard_core::{
     escape::{into_one_line, one_line},
     identity::Role,
 };
 use netguard_daemon::{remark, say, terminal::for_reader};
 use serde_json::json;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum Format {
-    Table,
-    Json,
-}
 
 #[derive(Debug, Args)]
 pub(crate) struct Status {

@@ -2,9 +2,9 @@
 
 use crate::fleet::{
     address,
+    format::Format,
     host::{Host, Place},
     mail::Mail,
-    status::Format,
 };
 use anyhow::Context as _;
 use clap::{Args, FromArgMatches as _};
