@@ -3,7 +3,6 @@
 use super::{
     address,
     entering::Caller,
-    finding::HOME,
     first_host,
     host::{Host, Place},
     old_settings,
@@ -11,7 +10,7 @@ use super::{
     service::{UNIT, systemctl},
     setup::{Setup, SetupOptions, supervise},
 };
-use crate::{options::Options, run::Run};
+use crate::{options::Options, run::Run, sources::HOME};
 use clap::Subcommand;
 use netguard_daemon::{
     drain::Drain,
