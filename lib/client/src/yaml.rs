@@ -14,4 +14,15 @@ mod strict;
 mod tree;
 
 pub use setting_line::line_of;
-pub use strict::{Fault, parse};
+pub use strict::Fault;
+
+use forms::Reader;
+use serde::de::DeserializeOwned;
+
+/// Reads `text` into `T`.
+pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Fault> {
+    let mut root = strict::parse_tree(text)?;
+    dotted_keys::expand(&mut root)
+        .and_then(|()| T::deserialize(Reader::new(&root)))
+        .map_err(|mismatch| mismatch.into_fault(&root))
+}

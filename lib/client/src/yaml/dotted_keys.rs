@@ -2,7 +2,7 @@
 
 use super::{
     mismatch::Mismatch,
-    tree::{Content, Node},
+    tree::{Content, Node, Position},
 };
 use serde::de::Error as _;
 
@@ -29,7 +29,7 @@ pub(super) fn expand(root: &mut Node) -> Result<(), Mismatch> {
 }
 
 /// Returns `None` if the place is taken. New nodes get `position`, so that messages name the line of the key.
-fn insert(entries: &mut Entries, names: &[&str], position: usize, value: Node) -> Option<()> {
+fn insert(entries: &mut Entries, names: &[&str], position: Position, value: Node) -> Option<()> {
     let (&name, inner_names) = names.split_first()?;
     let key = Node { position, content: Content::Scalar(name.into(), name.to_owned()) };
     let is_new = entries.iter().all(|(key, _)| text_of(key) != name);
@@ -48,8 +48,5 @@ fn insert(entries: &mut Entries, names: &[&str], position: usize, value: Node) -
 }
 
 fn text_of(key: &Node) -> &str {
-    match &key.content {
-        Content::Scalar(_, text) => text,
-        Content::List(_) | Content::Section(_) => "",
-    }
+    key.text().unwrap_or_default()
 }

@@ -1,4 +1,7 @@
 //! Gives each setting its value from any form that has only one meaning for the setting's type.
+//!
+//! The deserializers of the YAML libraries cannot give the documented forms, such as one item for a list, a choice in
+//! any letter case, or a key with dots. So this one reads the tree that is built from the parser's events.
 
 use super::{
     mismatch::Mismatch,
@@ -45,10 +48,7 @@ impl<'a> Reader<'a> {
     }
 
     fn text(self) -> Option<&'a str> {
-        match &self.node.content {
-            Content::Scalar(_, text) => Some(text),
-            Content::List(_) | Content::Section(_) => None,
-        }
+        self.node.text()
     }
 
     fn is_null(self) -> bool {

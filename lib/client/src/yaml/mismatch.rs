@@ -1,6 +1,9 @@
 //! Says why a value does not fit its setting.
 
-use super::tree::Node;
+use super::{
+    strict::Fault,
+    tree::{Node, Position},
+};
 use serde::de::{self, Expected, Unexpected};
 use std::fmt::Display;
 
@@ -13,17 +16,38 @@ const EXAMPLES: [(&str, &str); 2] = [
     ("invalid IP address syntax", "expected an IP address, such as 192.0.2.7 or 2001:db8::7"),
 ];
 
+/// Messages of serde, and what to do about them.
+const ADVICE: [(&str, &str); 3] = [
+    ("unknown field", "check the spelling and the indentation"),
+    ("duplicate", "remove one of them"),
+    ("missing field", "add it"),
+];
+
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(super) struct Mismatch {
     /// The position of the innermost node that was being read.
-    pub(super) position: Option<usize>,
-    pub(super) message: String,
+    position: Option<Position>,
+    message: String,
 }
 
 impl Mismatch {
     pub(super) fn within(self, node: &Node) -> Self {
         Self { position: self.position.or(Some(node.position)), ..self }
+    }
+
+    /// Adds the path and the line of the setting in the document `root`.
+    pub(super) fn into_fault(self, root: &Node) -> Fault {
+        let position = self.position.unwrap_or(root.position);
+        let path = root.path_to(position).unwrap_or_default();
+        let mut problem = match path.strip_prefix('.').unwrap_or(&path) {
+            "" => self.message,
+            path => format!("{path}: {}", self.message),
+        };
+        if let Some((_, advice)) = ADVICE.iter().find(|(pattern, _)| problem.contains(pattern)) {
+            problem = format!("{problem}; {advice}");
+        }
+        Fault { line: Some(position.line), problem }
     }
 }
 

@@ -1,16 +1,12 @@
 //! Parses a strict subset of YAML: one document, without anchors, aliases, or keys that occur twice in one mapping.
 
-use super::{
-    dotted_keys,
-    forms::Reader,
-    setting_line::{block_text_column, key_on},
-    tree,
-};
+use super::tree::{Content, Node, Position};
+use granit_parser::{ErrorKind, Event, Parser, ScalarStyle, ScanError, StrInput, Tag};
 use netguard_core::escape;
-use serde::de::DeserializeOwned;
 use serde_norway::Value;
+use std::collections::BTreeSet;
 
-/// Maximum nesting of brackets. The parser's time grows with the square of the depth.
+/// Maximum nesting of brackets, and of indentation. It bounds the recursion of everything that reads the tree.
 const MAX_DEPTH: usize = 32;
 
 const SYNTAX_ADVICE: &str = "check the indentation, and if a value has brackets, colons or other signs, put it in quotes, as in \"[::1]:7445\"";
@@ -22,156 +18,138 @@ pub struct Fault {
     pub problem: String,
 }
 
-/// Reads `text` into `T`.
-pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Fault> {
-    // Editors on Windows put a byte order mark at the start, which has no meaning in UTF-8.
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let shape = parse_shape(text)?;
-    let mut root = tree::build(text, &shape, None).map_err(|error| to_fault(&error, text))?;
-    dotted_keys::expand(&mut root).and_then(|()| T::deserialize(Reader::new(&root))).map_err(|mismatch| {
-        match tree::build(text, &shape, Some((mismatch.position.unwrap_or(0), &mismatch.message))) {
-            Err(error) => to_fault(&error, text),
-            Ok(_) => Fault { line: None, problem: mismatch.message },
-        }
-    })
+impl Fault {
+    fn at(line: usize, problem: impl Into<String>) -> Self {
+        Self { line: Some(line), problem: problem.into() }
+    }
 }
 
-fn parse_shape(text: &str) -> Result<Value, Fault> {
-    if text.lines().all(|line| {
-        let line = line.trim();
-        line.is_empty() || line.starts_with('#') || line == "---"
-    }) {
-        return Err(Fault {
-            line: None,
-            problem: "is empty; write at least one setting, or leave the file out".to_owned(),
-        });
+/// Returns the root of the only document in `text`.
+pub(super) fn parse_tree(text: &str) -> Result<Node, Fault> {
+    let options = granit_parser::options! {
+        flow_nesting_limit: MAX_DEPTH,
+        block_nesting_limit: MAX_DEPTH,
+        emit_anchor_events: true,
+        emit_unresolved_aliases: true,
+        block_scalar_eof_without_line_feed: true,
+    };
+    let parser = Parser::new_from_str_with_options(text, options);
+    let mut builder = Builder { parser, nodes: 0, last_key: None };
+    let root = builder.next_node()?.filter(|root| !is_omitted(root)).ok_or_else(|| Fault {
+        line: None,
+        problem: "is empty; write at least one setting, or leave the file out".to_owned(),
+    })?;
+    if let Some(second) = builder.next_node()? {
+        let problem = "has more than one document; remove everything from the second `---`";
+        return Err(Fault::at(second.position.line, problem));
     }
-    check_syntax(text)?;
-    // Parsed as `Value` first, whose mappings refuse a repeated key at every depth. A `BTreeMap` would silently
-    // overwrite it.
-    serde_norway::from_str(text).map_err(|error| {
-        let Fault { line, problem } = to_fault(&error, text);
-        match line.and_then(|line| key_on(text, line)).filter(|_| !problem.contains("duplicate")) {
-            Some(key) => {
-                let key = escape::one_line(escape::beginning(key, 80));
-                Fault { line, problem: format!("{key}: {problem}; {SYNTAX_ADVICE}") }
+    Ok(root)
+}
+
+/// Builds nodes from the parser's events.
+struct Builder<'a> {
+    parser: Parser<'a, StrInput<'a>>,
+    nodes: usize,
+    /// The setting that a syntax error most likely belongs to.
+    last_key: Option<String>,
+}
+
+impl Builder<'_> {
+    /// Returns the next node with its contents, or `None` at the end of a list, a section or the text.
+    fn next_node(&mut self) -> Result<Option<Node>, Fault> {
+        while let Some(event) = self.parser.next_event() {
+            let (event, span) = event.map_err(|error| self.syntax_fault(&error))?;
+            let line = span.start.line();
+            if let Some(problem) = event.tag().and_then(problem_of_tag) {
+                return Err(self.fault_in_setting(span.tag_span().unwrap_or(span).start.line(), problem));
             }
-            None => Fault { line, problem },
+            let content = match event {
+                Event::Scalar { value, style, tag, .. } => scalar(&value, &style, tag.as_deref()),
+                Event::SequenceStart { .. } => Content::List(self.items()?),
+                Event::MappingStart { .. } => Content::Section(self.entries()?),
+                Event::SequenceEnd { .. } | Event::MappingEnd { .. } => break,
+                Event::Anchor { .. } | Event::Alias { .. } | Event::UnresolvedAlias { .. } => {
+                    let problem = "anchors and aliases are not allowed; repeat the value, or put a text that begins with `&` or `*` in quotes";
+                    return Err(Fault::at(line, problem));
+                }
+                _ => continue,
+            };
+            self.nodes += 1;
+            return Ok(Some(Node { position: Position { id: self.nodes, line }, content }));
         }
-    })
-}
-
-fn to_fault(error: &serde_norway::Error, text: &str) -> Fault {
-    let mut problem = error.to_string();
-    let line = error.location().map(|location| location.line()).map(|line| {
-        let repeated =
-            problem.split_once("duplicate entry with key ").map(|(_, rest)| rest.split(" at ").next());
-        repeated
-            .flatten()
-            .and_then(|key| find_repeated_key(text, line, key.trim_matches('"')))
-            .unwrap_or(line)
-    });
-    // The location is already shown before the text.
-    if let Some(end) = problem.rfind(" at line ") {
-        problem.truncate(end);
+        Ok(None)
     }
-    for (pattern, advice) in [
-        ("unknown field", "check the spelling and the indentation"),
-        ("duplicate", "remove one of them"),
-        ("missing field", "add it"),
-        ("more than one document", "remove everything from the second `---`"),
-    ] {
-        if problem.contains(pattern) {
-            problem = format!("{problem}; {advice}");
-            break;
-        }
-    }
-    Fault { line, problem }
-}
 
-/// Finds the second occurrence of `key` in the mapping that starts on `line`, which is the only line that the
-/// parser reports.
-fn find_repeated_key(text: &str, line: usize, key: &str) -> Option<usize> {
-    let indentations = text.lines().enumerate().skip(line.saturating_sub(1)).filter_map(|(index, line)| {
-        let rest = line.trim_start_matches([' ', '-']);
-        let after = rest.trim_start_matches(['"', '\'']).strip_prefix(key)?;
-        let is_key = after.trim_start_matches(['"', '\'', ' ']).starts_with(':');
-        is_key.then_some((index + 1, line.len() - rest.len()))
-    });
-    let mut seen = Vec::new();
-    for (line, indentation) in indentations {
-        if seen.contains(&indentation) {
-            return Some(line);
+    fn items(&mut self) -> Result<Vec<Node>, Fault> {
+        let mut items = Vec::new();
+        while let Some(item) = self.next_node()? {
+            items.push(item);
         }
-        seen.push(indentation);
+        Ok(items)
     }
-    None
-}
 
-/// Finds what the parser accepts and a configuration may not contain: anchors, aliases, and tabs as indentation.
-///
-/// It recognises quotes, comments, and block scalars below a key. A word that starts with `&` or `*` in another text is
-/// refused too: it is better to quote such a text than to accept a document that expands without limit.
-fn check_syntax(text: &str) -> Result<(), Fault> {
-    let mut quote: Option<char> = None;
-    let mut depth = 0_usize;
-    let mut block_column = None;
-    for (index, line) in text.lines().enumerate() {
-        let spaces = line.len() - line.trim_start_matches(' ').len();
-        if block_column.is_some_and(|column| spaces > column || line.trim().is_empty()) {
-            continue;
-        }
-        let is_outermost = quote.is_none() && depth == 0;
-        let fault = |problem: String| Err(Fault { line: Some(index + 1), problem });
-        let indentation = line.len() - line.trim_start_matches([' ', '\t']).len();
-        if quote.is_none()
-            && line.get(..indentation).is_some_and(|indent| indent.contains('\t'))
-            && !line.trim().is_empty()
-        {
-            return fault("is indented with a tab; YAML takes spaces only".to_owned());
-        }
-        let mut previous = ' ';
-        let mut escaped = false;
-        let mut characters = line.chars().peekable();
-        while let Some(character) = characters.next() {
-            let starts_token = matches!(previous, ' ' | '\t' | '[' | '{' | ',');
-            match quote {
-                Some('"') if escaped => escaped = false,
-                Some('"') if character == '\\' => escaped = true,
-                // Two of these quotes stand for one in the text.
-                Some('\'') if character == '\'' && characters.peek() == Some(&'\'') => {
-                    characters.next();
+    fn entries(&mut self) -> Result<Vec<(Node, Node)>, Fault> {
+        let mut entries = Vec::new();
+        let mut names = BTreeSet::new();
+        while let Some(key) = self.next_node()? {
+            if let Some(name) = key.text() {
+                if !names.insert(name.to_owned()) {
+                    let problem = format!("duplicate entry with key {name:?}; remove one of them");
+                    return Err(Fault::at(key.position.line, problem));
                 }
-                Some(open) if character == open => quote = None,
-                Some(_) => {}
-                None if character == '#' && matches!(previous, ' ' | '\t') => break,
-                None if matches!(character, '"' | '\'') && (starts_token || previous == ':') => {
-                    quote = Some(character)
-                }
-                None if matches!(character, '&' | '*')
-                    && starts_token
-                    && characters.peek().is_some_and(|next| !next.is_whitespace()) =>
-                {
-                    let word: String = std::iter::once(character)
-                        .chain(characters.clone().take_while(|next| !next.is_whitespace()).take(32))
-                        .collect();
-                    return fault(format!(
-                        "anchors and aliases are not allowed (`{}`); repeat the value, or put the text in quotes",
-                        word.escape_debug()
-                    ));
-                }
-                None if matches!(character, '[' | '{') => {
-                    depth += 1;
-                    if depth > MAX_DEPTH {
-                        return fault(format!("is nested more than {MAX_DEPTH} levels deep"));
-                    }
-                }
-                None if matches!(character, ']' | '}') => depth = depth.saturating_sub(1),
-                None => {}
+                self.last_key = Some(name.to_owned());
             }
-            previous = character;
+            let Some(mut value) = self.next_node()? else { break };
+            // The parser places an omitted value, and a text after `|`, on a later line.
+            if value.text().is_some() {
+                value.position.line = key.position.line;
+            }
+            entries.push((key, value));
         }
-        block_column = block_text_column(line).filter(|_| is_outermost && quote.is_none() && depth == 0);
+        Ok(entries)
     }
-    Ok(())
+
+    fn syntax_fault(&self, error: &ScanError) -> Fault {
+        let line = error.marker().line();
+        match error.kind() {
+            ErrorKind::RecursionLimitExceeded => {
+                Fault::at(line, format!("is nested more than {MAX_DEPTH} levels deep"))
+            }
+            kind => self.fault_in_setting(line, &format!("{kind}; {SYNTAX_ADVICE}")),
+        }
+    }
+
+    fn fault_in_setting(&self, line: usize, problem: &str) -> Fault {
+        let Some(key) = &self.last_key else { return Fault::at(line, problem) };
+        Fault::at(line, format!("{}: {problem}", escape::one_line(escape::beginning(key, 80))))
+    }
+}
+
+/// Returns why a tag is refused.
+fn problem_of_tag(tag: &Tag) -> Option<&'static str> {
+    match tag.suffix() {
+        _ if tag.is_yaml_core_schema() => None,
+        // With `!unsafe`, Ansible marks a text that is no template of its own.
+        "unsafe" => None,
+        "vault" => Some("it is still encrypted by Ansible Vault; write the file from a template"),
+        _ => Some("YAML takes a word that begins with `!` for a tag; put it in quotes, as in \"!eth0\""),
+    }
+}
+
+/// Gives a single value its type by the core schema of YAML 1.2.
+fn scalar(text: &str, style: &ScalarStyle, tag: Option<&Tag>) -> Content {
+    let text = if style.is_omitted() { "" } else { text };
+    let is_text = tag.map_or(!style.is_plain(), |tag| matches!(tag.suffix(), "str" | "unsafe"));
+    let value = match text {
+        _ if is_text => text.into(),
+        "" | "~" | "null" | "Null" | "NULL" => Value::Null,
+        "true" | "True" | "TRUE" => true.into(),
+        "false" | "False" | "FALSE" => false.into(),
+        _ => text.parse().map_or_else(|_| text.into(), Value::Number),
+    };
+    Content::Scalar(value, text.to_owned())
+}
+
+fn is_omitted(node: &Node) -> bool {
+    matches!(&node.content, Content::Scalar(Value::Null, text) if text.is_empty())
 }

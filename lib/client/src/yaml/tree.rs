@@ -1,14 +1,19 @@
-//! A YAML document whose values keep the text that was written, and whose lines can be found.
+//! A YAML document whose values keep their lines and the text that was written.
 
-use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_norway::Value;
-use std::{cell::Cell, fmt};
 
 /// A key or a value.
 pub(super) struct Node {
-    /// The number of nodes before it in the document.
-    pub(super) position: usize,
+    pub(super) position: Position,
     pub(super) content: Content,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Position {
+    /// Distinguishes the nodes of a document.
+    pub(super) id: usize,
+    /// From 1.
+    pub(super) line: usize,
 }
 
 pub(super) enum Content {
@@ -18,77 +23,48 @@ pub(super) enum Content {
     Section(Vec<(Node, Node)>),
 }
 
-/// Builds the tree of `text`, which was parsed as `shape`.
-///
-/// The parser reveals keys and lines only in its errors. With `fault`, it therefore fails at that position with that message.
-pub(super) fn build(text: &str, shape: &Value, fault: Option<(usize, &str)>) -> serde_norway::Result<Node> {
-    Builder { shape, fault, nodes: &Cell::new(0) }.deserialize(serde_norway::Deserializer::from_str(text))
-}
+impl Node {
+    /// Returns the text of a single value.
+    pub(super) fn text(&self) -> Option<&str> {
+        match &self.content {
+            Content::Scalar(_, text) => Some(text),
+            Content::List(_) | Content::Section(_) => None,
+        }
+    }
 
-#[derive(Clone, Copy)]
-struct Builder<'a> {
-    shape: &'a Value,
-    fault: Option<(usize, &'a str)>,
-    nodes: &'a Cell<usize>,
-}
+    /// Returns the path from this node to another, such as `.alerts[0].starttls`. A key has the path of its section.
+    pub(super) fn path_to(&self, position: Position) -> Option<String> {
+        if self.position == position {
+            return Some(String::new());
+        }
+        match &self.content {
+            Content::Scalar(..) => None,
+            Content::List(items) => items
+                .iter()
+                .enumerate()
+                .find_map(|(index, item)| Some(format!("[{index}]{}", item.path_to(position)?))),
+            Content::Section(entries) => entries.iter().find_map(|(key, value)| {
+                if key.path_to(position).is_some() {
+                    return Some(String::new());
+                }
+                let rest = value.path_to(position)?;
+                Some(format!(".{}{rest}", key.text().unwrap_or("?")))
+            }),
+        }
+    }
 
-impl Builder<'_> {
-    /// Counts a node and returns its position, unless it is refused.
-    fn enter<E: de::Error>(self) -> Result<usize, E> {
-        let position = self.nodes.replace(self.nodes.get() + 1);
-        match (self.fault, self.shape) {
-            (Some((at, message)), _) if at == position => Err(E::custom(message)),
-            (_, Value::Tagged(tagged)) if tagged.tag == "vault" => {
-                Err(E::custom("it is still encrypted by Ansible Vault; write the file from a template"))
+    /// Returns the line and the value of one step of a path: a key, or an index with its closing bracket.
+    pub(super) fn child(&self, step: &str) -> Option<(usize, &Self)> {
+        match &self.content {
+            Content::Scalar(..) => None,
+            Content::List(items) => {
+                let index: usize = step.strip_suffix(']')?.parse().ok()?;
+                items.get(index).map(|item| (item.position.line, item))
             }
-            // With `!unsafe`, Ansible marks a text that is no template of its own.
-            (_, Value::Tagged(tagged)) if tagged.tag != "unsafe" => Err(E::custom(
-                "YAML takes a word that begins with `!` for a tag; put it in quotes, as in \"!eth0\"",
-            )),
-            _ => Ok(position),
+            Content::Section(entries) => {
+                let (key, value) = entries.iter().find(|(key, _)| key.text() == Some(step))?;
+                Some((key.position.line, value))
+            }
         }
-    }
-}
-
-impl<'de> DeserializeSeed<'de> for Builder<'_> {
-    type Value = Node;
-
-    fn deserialize<D: Deserializer<'de>>(self, parser: D) -> Result<Node, D::Error> {
-        if self.shape.is_sequence() {
-            parser.deserialize_seq(self)
-        } else if self.shape.is_mapping() {
-            parser.deserialize_map(self)
-        } else {
-            parser.deserialize_str(self)
-        }
-    }
-}
-
-impl<'de> Visitor<'de> for Builder<'_> {
-    type Value = Node;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("settings")
-    }
-
-    fn visit_str<E: de::Error>(self, text: &str) -> Result<Node, E> {
-        let value = if let Value::Tagged(_) = self.shape { text.into() } else { self.shape.clone() };
-        Ok(Node { position: self.enter::<E>()?, content: Content::Scalar(value, text.to_owned()) })
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Node, A::Error> {
-        let (position, mut items) = (self.enter::<A::Error>()?, Vec::new());
-        for shape in self.shape.as_sequence().into_iter().flatten() {
-            items.extend(list.next_element_seed(Self { shape, ..self })?);
-        }
-        Ok(Node { position, content: Content::List(items) })
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut section: A) -> Result<Node, A::Error> {
-        let (position, mut entries) = (self.enter::<A::Error>()?, Vec::new());
-        for (key, shape) in self.shape.as_mapping().into_iter().flatten() {
-            entries.extend(section.next_entry_seed(Self { shape: key, ..self }, Self { shape, ..self })?);
-        }
-        Ok(Node { position, content: Content::Section(entries) })
     }
 }
