@@ -5,98 +5,82 @@
 //! unreachable cluster never makes the manager end a process that can do its work on this host.
 
 use crate::{drain::Drain, readiness::Readiness};
-use std::{
-    env, io,
-    os::{
-        linux::net::SocketAddrExt as _,
-        unix::net::{SocketAddr, UnixDatagram},
-    },
-    time::Duration,
+use sd_notify::NotifyState;
+use std::{env, thread, time::Duration};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, MissedTickBehavior, interval, sleep_until},
 };
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 /// After this time, a process is reported as started, even if it still waits for something. It retries by itself.
 /// If the service manager stopped it (systemd does after 90 s), an unreachable cluster would leave the host without
 /// protection.
 const MAX_START_TIME: Duration = Duration::from_secs(20);
 
-/// The socket of the service manager.
-#[derive(Debug)]
-struct Manager {
-    socket: UnixDatagram,
-    /// Interval at which the manager expects a sign of life; `None` if it does not.
-    watchdog: Option<Duration>,
-}
+/// Messages that wait for the service manager. A start produces a few for each component that it waits for.
+const QUEUE_SIZE: usize = 64;
 
-impl Manager {
-    /// Connects according to `NOTIFY_SOCKET`, `WATCHDOG_USEC` and `WATCHDOG_PID`.
-    ///
-    /// Errors: `NOTIFY_SOCKET` is set, but the socket cannot be reached.
-    fn from_environment(variable: impl Fn(&str) -> Option<String>) -> io::Result<Option<Self>> {
-        let Some(path) = variable("NOTIFY_SOCKET") else { return Ok(None) };
-        let address = match path.strip_prefix('@') {
-            Some(name) => SocketAddr::from_abstract_name(name)?,
-            None => SocketAddr::from_pathname(&path)?,
-        };
-        let socket = UnixDatagram::unbound()?;
-        socket.connect_addr(&address)?;
-        // A full queue must not block the runtime. The next message has the same content.
-        socket.set_nonblocking(true)?;
-        let is_for_us = variable("WATCHDOG_PID").is_none_or(|pid| pid.parse() == Ok(std::process::id()));
-        let watchdog = variable("WATCHDOG_USEC")
-            .and_then(|micros| micros.parse().ok())
-            .filter(|micros| *micros > 0 && is_for_us)
-            .map(Duration::from_micros);
-        Ok(Some(Self { socket, watchdog }))
-    }
-
-    fn send(&self, state: &str) {
-        if let Err(error) = self.socket.send(state.as_bytes()) {
-            tracing::debug!(%error, state, "a message to the service manager was lost");
-        }
-    }
-}
+/// A status line, and the state that is reported with it.
+type Message = (String, Option<NotifyState<'static>>);
 
 /// Reports the state of this process until it ends. Call it once, after every component that `ready` waits for was
 /// started.
 pub fn report_state(ready: &Readiness, drain: &Drain) {
-    match Manager::from_environment(|name| env::var(name).ok()) {
-        Ok(None) => {}
-        Ok(Some(manager)) => {
-            tokio::spawn(report(manager, ready.clone(), drain.clone()));
+    if env::var_os("NOTIFY_SOCKET").is_none() {
+        return;
+    }
+    // Sending blocks while the manager is busy, so it has a thread that the runtime does not depend on.
+    let (queue, messages) = mpsc::channel(QUEUE_SIZE);
+    thread::spawn(|| send_all(messages));
+    let watchdog = sd_notify::watchdog_enabled().filter(|period| !period.is_zero());
+    tokio::spawn(report(queue, watchdog, ready.clone(), drain.clone()));
+}
+
+fn send_all(mut messages: mpsc::Receiver<Message>) {
+    while let Some((status, state)) = messages.blocking_recv() {
+        let mut states = vec![NotifyState::Status(&status)];
+        states.extend(state);
+        if let Err(error) = sd_notify::notify(&states) {
+            tracing::warn!(%error, "cannot notify the service manager: check NOTIFY_SOCKET");
         }
-        Err(error) => tracing::warn!(%error, "cannot connect to the service manager: check NOTIFY_SOCKET"),
     }
 }
 
-async fn report(manager: Manager, ready: Readiness, drain: Drain) {
+/// Queues a message for each change. `watchdog` is the interval at which the manager expects a sign of life.
+async fn report(queue: mpsc::Sender<Message>, watchdog: Option<Duration>, ready: Readiness, drain: Drain) {
+    let send = |status: &str, state| {
+        if queue.try_send((status.to_owned(), state)).is_err() {
+            tracing::debug!(status, "a message to the service manager was lost");
+        }
+    };
     let mut changed = ready.changes();
     let patience = Instant::now() + MAX_START_TIME;
     // Twice in each period, as sd_watchdog_enabled(3) recommends.
-    let mut alive = interval(manager.watchdog.map_or(Duration::from_secs(3_600), |period| period / 2));
+    let mut alive = interval(watchdog.map_or(Duration::from_secs(3_600), |period| period / 2));
     alive.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut started, mut stopping) = (false, false);
+    let mut state = None;
     loop {
-        if !stopping {
-            let waiting = ready.waiting_for();
-            let status = if waiting.is_empty() {
-                "ready".to_owned()
-            } else {
-                format!("waiting for: {}", waiting.join(", "))
-            };
-            manager.send(&format!("STATUS={status}"));
-            if !started && (waiting.is_empty() || Instant::now() >= patience) {
-                manager.send("READY=1");
-                started = true;
-            }
+        let waiting = ready.waiting_for();
+        let status = if stopping {
+            "stopping".to_owned()
+        } else if waiting.is_empty() {
+            "ready".to_owned()
+        } else {
+            format!("waiting for: {}", waiting.join(", "))
+        };
+        send(&status, state.take());
+        if !started && !stopping && (waiting.is_empty() || Instant::now() >= patience) {
+            send(&status, Some(NotifyState::Ready));
+            started = true;
         }
         tokio::select! {
             // This cannot fail, since `ready` has the sender.
             _ = changed.changed() => {}
-            () = sleep_until(patience), if !started => {}
-            _ = alive.tick() => if manager.watchdog.is_some() { manager.send("WATCHDOG=1") },
+            () = sleep_until(patience), if !started && !stopping => {}
+            _ = alive.tick() => state = watchdog.map(|_| NotifyState::Watchdog),
             () = drain.started(), if !stopping => {
-                manager.send("STOPPING=1\nSTATUS=stopping");
+                state = Some(NotifyState::Stopping);
                 stopping = true;
             }
         }
@@ -107,69 +91,36 @@ async fn report(manager: Manager, ready: Readiness, drain: Drain) {
 mod tests {
     use super::*;
 
-    /// Returns the manager's end of the socket, and the connection that a process makes to it.
-    fn manager(watchdog: &'static str) -> (tempfile::TempDir, tokio::net::UnixDatagram, Manager) {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("notify");
-        let socket = tokio::net::UnixDatagram::bind(&path).unwrap();
-        let ours = Manager::from_environment(|name| match name {
-            "NOTIFY_SOCKET" => Some(path.display().to_string()),
-            "WATCHDOG_USEC" => Some(watchdog.to_owned()),
-            _ => None,
-        });
-        (directory, socket, ours.unwrap().unwrap())
-    }
-
-    async fn messages_until(socket: &tokio::net::UnixDatagram, message: &str) -> Vec<String> {
-        let mut all = Vec::new();
+    /// Returns the status line of the next message that reports a state, and that state.
+    async fn next_state(messages: &mut mpsc::Receiver<Message>) -> (String, String) {
         loop {
-            let mut buffer = [0; 256];
-            let length = tokio::time::timeout(Duration::from_secs(60), socket.recv(&mut buffer))
-                .await
-                .unwrap_or_else(|_| panic!("no {message} after {all:?}"))
-                .unwrap();
-            all.push(String::from_utf8_lossy(&buffer[..length]).into_owned());
-            if all.last().is_some_and(|last| last.starts_with(message)) {
-                return all;
+            if let (status, Some(state)) = messages.recv().await.unwrap() {
+                return (status, state.to_string());
             }
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn the_status_names_what_the_process_waits_for_until_it_is_ready() {
-        let (_directory, socket, manager) = manager("200000");
+        let (queue, mut messages) = mpsc::channel(QUEUE_SIZE);
         let (ready, drain) = (Readiness::new(), Drain::new());
         let blocker = ready.block("leader");
-        let reporting = tokio::spawn(report(manager, ready.clone(), drain.clone()));
-        let before = messages_until(&socket, "WATCHDOG=1").await;
-        assert_eq!(before[0], "STATUS=waiting for: leader");
-        assert!(!before.contains(&"READY=1".to_owned()), "{before:?}");
+        tokio::spawn(report(queue, Some(Duration::from_secs(10)), ready.clone(), drain.clone()));
+        assert_eq!(next_state(&mut messages).await, ("waiting for: leader".into(), "WATCHDOG=1".into()));
         drop(blocker);
-        let then = messages_until(&socket, "READY=1").await;
-        assert_eq!(then[then.len() - 2], "STATUS=ready");
+        assert_eq!(next_state(&mut messages).await, ("ready".into(), "READY=1".into()));
         drain.start();
-        messages_until(&socket, "STOPPING=1").await;
-        reporting.abort();
+        assert_eq!(next_state(&mut messages).await, ("stopping".into(), "STOPPING=1".into()));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_process_counts_as_started_even_if_the_cluster_is_unreachable() {
-        let (_directory, socket, manager) = manager("0");
+        let (queue, mut messages) = mpsc::channel(QUEUE_SIZE);
         let ready = Readiness::new();
         let _never = ready.block("coordinator");
         let begun = Instant::now();
-        let reporting = tokio::spawn(report(manager, ready.clone(), Drain::new()));
-        messages_until(&socket, "READY=1").await;
+        tokio::spawn(report(queue, None, ready.clone(), Drain::new()));
+        assert_eq!(next_state(&mut messages).await, ("waiting for: coordinator".into(), "READY=1".into()));
         assert!(begun.elapsed() >= MAX_START_TIME);
-        reporting.abort();
-    }
-
-    #[test]
-    fn without_a_service_manager_nothing_is_reported() {
-        assert!(Manager::from_environment(|_| None).unwrap().is_none());
-        assert!(
-            Manager::from_environment(|name| (name == "NOTIFY_SOCKET").then(|| "/nowhere/x".to_owned()))
-                .is_err()
-        );
     }
 }
