@@ -4,6 +4,7 @@ use super::{
     answers::add_text,
     values::{InvalidMessage, Value, Values},
 };
+use rmp::encode::{self, ByteBuf};
 use sha2::{Digest as _, Sha512};
 use std::fmt;
 
@@ -51,16 +52,17 @@ impl<'a> Handshake<'a> {
 
     /// Returns the first message, which the server sends: `["HELO", {"nonce": …, "auth": "", "keepalive": true}]`.
     pub(super) fn helo(&self) -> Vec<u8> {
-        let mut message = vec![0x92];
+        let mut message = ByteBuf::new();
+        let Ok(_) = encode::write_array_len(&mut message, 2);
         add_text(b"HELO", &mut message);
-        message.push(0x83);
+        let Ok(_) = encode::write_map_len(&mut message, 3);
         add_text(b"nonce", &mut message);
         add_text(&self.nonce, &mut message);
         add_text(b"auth", &mut message);
         add_text(b"", &mut message);
         add_text(b"keepalive", &mut message);
-        message.push(0xc3);
-        message
+        let Ok(()) = encode::write_bool(&mut message, true);
+        message.into_vec()
     }
 
     /// Returns the answer to `["PING", client, salt, digest, user, password]`, and whether the client knows the
@@ -82,11 +84,12 @@ impl<'a> Handshake<'a> {
             true => (&b""[..], SERVER_NAME, self.digest(salt, SERVER_NAME)),
             false => (&b"shared_key mismatch"[..], &b""[..], String::new()),
         };
-        let mut message = vec![0x95];
+        let mut message = ByteBuf::new();
+        let Ok(_) = encode::write_array_len(&mut message, 5);
         add_text(b"PONG", &mut message);
-        message.push(if is_known { 0xc3 } else { 0xc2 });
+        let Ok(()) = encode::write_bool(&mut message, is_known);
         [reason, name, proof.as_bytes()].into_iter().for_each(|text| add_text(text, &mut message));
-        Ok((message, is_known))
+        Ok((message.into_vec(), is_known))
     }
 
     /// Returns the digest that proves knowledge of the key to the other side, in hexadecimal digits.

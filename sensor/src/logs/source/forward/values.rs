@@ -1,7 +1,9 @@
-//! Parses MessagePack, as far as Forward needs it.
+//! Reads the values of MessagePack that Forward needs, without copying them.
 //!
 //! Invariants: no memory is reserved for a length before its bytes have arrived; values are nested at most
 //! [`MAX_DEPTH`] times.
+
+use rmp::{Marker, decode};
 
 /// Most levels of arrays and maps in a message. Its records are on the fourth level, and deeper values in them are
 /// skipped.
@@ -30,7 +32,7 @@ enum Token {
     /// A text or bytes, of this length.
     Text(usize),
     /// An extension of this type and length.
-    Extension(u8, usize),
+    Extension(i8, usize),
     Array(usize),
     Map(usize),
 }
@@ -38,50 +40,53 @@ enum Token {
 impl Token {
     /// Parses a token. Returns it with its length in bytes, or `None` if bytes are missing.
     fn read(bytes: &[u8]) -> Result<Option<(Self, usize)>, InvalidMessage> {
-        let Some((marker, rest)) = bytes.split_first() else { return Ok(None) };
-        let small = usize::from(*marker);
-        // The marker itself contains the length or the number.
-        let token = match marker {
-            0x00..=0x7f => Self::Integer(i64::from(*marker)),
-            0xe0..=0xff => Self::Integer(i64::from(*marker) - 0x100),
-            0x80..=0x8f => Self::Map(small & 0x0f),
-            0x90..=0x9f => Self::Array(small & 0x0f),
-            0xa0..=0xbf => Self::Text(small & 0x1f),
-            0xc0 => Self::Nil,
-            0xc1 => return Err(InvalidMessage::Malformed),
-            0xc2 | 0xc3 => Self::Boolean(*marker == 0xc3),
-            0xc4..=0xdf => return Ok(Self::read_long(*marker, rest)),
-        };
-        Ok(Some((token, 1)))
+        let Some(marker) = bytes.first().copied().map(Marker::from_u8) else { return Ok(None) };
+        if marker == Marker::Reserved {
+            return Err(InvalidMessage::Malformed);
+        }
+        let mut rest = bytes;
+        Ok(Self::decode(marker, &mut rest).map(|token| (token, bytes.len() - rest.len())))
     }
 
-    /// Parses a token whose length or number follows the marker.
-    fn read_long(marker: u8, rest: &[u8]) -> Option<(Self, usize)> {
-        // The length of the number in bytes.
-        let size = match marker {
-            0xc4 | 0xc7 | 0xcc | 0xd0 | 0xd9 => 1,
-            0xc5 | 0xc8 | 0xcd | 0xd1 | 0xda | 0xdc | 0xde => 2,
-            0xc6 | 0xc9 | 0xca | 0xce | 0xd2 | 0xdb | 0xdd | 0xdf => 4,
-            0xcb | 0xcf | 0xd3 => 8,
-            // Extensions of 1, 2, 4, 8 and 16 bytes.
-            _ => 0,
-        };
-        let number = rest.get(..size)?.iter().fold(0_u64, |number, byte| (number << 8) | u64::from(*byte));
-        let length = usize::try_from(number).unwrap_or(usize::MAX);
-        // The number has its own sign bit, which is extended to 64 bits.
-        let signed = || (number << (64 - 8 * size)).cast_signed() >> (64 - 8 * size);
-        let token = match marker {
-            0xc4..=0xc6 | 0xd9..=0xdb => Self::Text(length),
-            0xc7..=0xc9 => return Some((Self::Extension(*rest.get(size)?, length), 2 + size)),
-            0xca => Self::Float(f64::from(f32::from_bits(u32::try_from(number).ok()?))),
-            0xcb => Self::Float(f64::from_bits(number)),
-            0xcc..=0xcf => Self::Integer(i64::try_from(number).unwrap_or(i64::MAX)),
-            0xd0..=0xd3 => Self::Integer(signed()),
-            0xd4..=0xd8 => return Some((Self::Extension(*rest.first()?, 1 << (marker - 0xd4)), 2)),
-            0xdc | 0xdd => Self::Array(length),
-            _ => Self::Map(length),
-        };
-        Some((token, 1 + size))
+    /// Consumes a token that begins with `marker`. Returns `None` if bytes are missing.
+    fn decode(marker: Marker, bytes: &mut &[u8]) -> Option<Self> {
+        let length = |length: u32| usize::try_from(length).unwrap_or(usize::MAX);
+        Some(match marker {
+            Marker::Null | Marker::Reserved => decode::read_nil(bytes).map(|()| Self::Nil).ok()?,
+            Marker::True | Marker::False => Self::Boolean(decode::read_bool(bytes).ok()?),
+            Marker::FixPos(_) | Marker::U8 | Marker::U16 | Marker::U32 | Marker::U64 => {
+                let number: u64 = decode::read_int(bytes).ok()?;
+                Self::Integer(i64::try_from(number).unwrap_or(i64::MAX))
+            }
+            Marker::FixNeg(_) | Marker::I8 | Marker::I16 | Marker::I32 | Marker::I64 => {
+                Self::Integer(decode::read_int(bytes).ok()?)
+            }
+            Marker::F32 => Self::Float(decode::read_f32(bytes).ok()?.into()),
+            Marker::F64 => Self::Float(decode::read_f64(bytes).ok()?),
+            Marker::FixStr(_) | Marker::Str8 | Marker::Str16 | Marker::Str32 => {
+                Self::Text(length(decode::read_str_len(bytes).ok()?))
+            }
+            Marker::Bin8 | Marker::Bin16 | Marker::Bin32 => {
+                Self::Text(length(decode::read_bin_len(bytes).ok()?))
+            }
+            Marker::FixArray(_) | Marker::Array16 | Marker::Array32 => {
+                Self::Array(length(decode::read_array_len(bytes).ok()?))
+            }
+            Marker::FixMap(_) | Marker::Map16 | Marker::Map32 => {
+                Self::Map(length(decode::read_map_len(bytes).ok()?))
+            }
+            Marker::FixExt1
+            | Marker::FixExt2
+            | Marker::FixExt4
+            | Marker::FixExt8
+            | Marker::FixExt16
+            | Marker::Ext8
+            | Marker::Ext16
+            | Marker::Ext32 => {
+                let extension = decode::read_ext_meta(bytes).ok()?;
+                Self::Extension(extension.typeid, length(extension.size))
+            }
+        })
     }
 
     /// Returns the number of bytes that belong to the token, and the number of values that follow.
@@ -96,6 +101,8 @@ impl Token {
 }
 
 /// Finds the end of a message that arrives in pieces, in one pass.
+///
+/// rmp's `MessageLen` cannot do this: it panics at an extension, and Forward's times are extensions.
 #[derive(Debug, Default)]
 pub struct MessageEnd {
     /// Number of bytes that certainly belong to the message.
@@ -150,7 +157,7 @@ pub(super) enum Value<'a> {
     Integer(i64),
     Float(f64),
     Text(&'a [u8]),
-    Extension(u8, &'a [u8]),
+    Extension(i8, &'a [u8]),
     /// An array with this number of values, which follow.
     Array(usize),
     /// A map with this number of names and values, which follow.
