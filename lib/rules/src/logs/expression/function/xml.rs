@@ -1,13 +1,18 @@
 //! Functions for XML, the format of events on Windows.
 //!
-//! A value is found in one pass over the text, without storing anything. The usual libraries build a tree first, in
-//! a time that grows with the square of the number of attributes.
+//! A text that is not well-formed, has a DTD or exceeds a limit has no values.
 
 use super::{Arguments, Function, Kind::Text};
 use crate::logs::expression::{
     scope::Scope,
     value::{Outcome, Value},
 };
+use roxmltree::{Document, Node, ParsingOptions};
+
+/// Most attributes of an element, and most namespaces. The parser's time grows with the square of each.
+const MAX_NAMES: u32 = 64;
+/// Most elements, texts and comments. An event of Windows has about a hundred.
+const MAX_NODES: u32 = 10_000;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function {
@@ -32,25 +37,28 @@ pub(super) const FUNCTIONS: &[Function] = &[
 /// text.
 fn node_value<'a>(arguments: &mut Arguments<'a>, _: &Scope<'a>) -> Outcome<'a> {
     let (text, path) = (arguments.text(0)?, arguments.text(1)?);
-    let found = find(&text, &path).filter(|element| !element.is_empty);
-    Ok(Value::from(found.map(|element| text_of(element.after)).unwrap_or_default()))
+    Ok(Value::from(read_element(&text, &path, |element| element.text().map(str::to_owned))))
 }
 
 fn attribute_value<'a>(arguments: &mut Arguments<'a>, _: &Scope<'a>) -> Outcome<'a> {
     let (text, path, name) = (arguments.text(0)?, arguments.text(1)?, arguments.text(2)?);
-    let value = find(&text, &path).and_then(|element| attribute(element.attributes, &name));
-    Ok(Value::from(value.map(unescape).unwrap_or_default()))
+    Ok(Value::from(read_element(&text, &path, |element| element.attribute(&*name).map(str::to_owned))))
 }
 
-/// The start tag of an element.
-#[derive(Debug, Clone, Copy)]
-struct Element<'t> {
-    name: &'t str,
-    attributes: &'t str,
-    /// Whether the element has no content, as `<a/>`.
-    is_empty: bool,
-    /// The text after the start tag.
-    after: &'t str,
+/// Returns what `read` finds in the first element at a path, or an empty text.
+fn read_element(text: &str, path: &str, read: impl FnOnce(Node<'_, '_>) -> Option<String>) -> String {
+    let limits = ParsingOptions {
+        nodes_limit: MAX_NODES,
+        attributes_limit: MAX_NAMES,
+        namespaces_limit: MAX_NAMES,
+        ..ParsingOptions::default()
+    };
+    let Ok(document) = Document::parse_with_options(text, limits) else { return String::new() };
+    let mut elements = vec![document.root()];
+    for step in path.trim_start_matches('/').split('/').map(Step::parse) {
+        elements = elements.into_iter().flat_map(|parent| step.select(parent)).collect();
+    }
+    elements.first().copied().and_then(read).unwrap_or_default()
 }
 
 /// One step of a path: `Data`, `Data[1]` or `Data[@Name='x']`.
@@ -59,8 +67,6 @@ struct Step<'p> {
     /// Index from 1 among the elements with this name in the same parent.
     index: Option<usize>,
     attribute: Option<(&'p str, &'p str)>,
-    /// Number of such elements that were found so far.
-    seen: usize,
 }
 
 impl<'p> Step<'p> {
@@ -69,141 +75,19 @@ impl<'p> Step<'p> {
         let condition = condition.trim_end_matches(']');
         let attribute = condition.strip_prefix('@').and_then(|condition| condition.split_once('='));
         let attribute = attribute.map(|(name, value)| (name, value.trim_matches(['\'', '"'])));
-        Self { name, index: condition.parse().ok(), attribute, seen: 0 }
+        Self { name, index: condition.parse().ok(), attribute }
     }
 
-    fn is_met(&mut self, element: &Element<'_>) -> bool {
-        if element.name != self.name {
-            return false;
-        }
-        self.seen += 1;
-        self.index.is_none_or(|index| index == self.seen)
-            && self.attribute.is_none_or(|(name, value)| {
-                attribute(element.attributes, name).is_some_and(|found| unescape(found) == value)
-            })
+    /// Returns the children that this step selects, in any namespace.
+    fn select<'d, 't>(&self, parent: Node<'d, 't>) -> impl Iterator<Item = Node<'d, 't>> {
+        let named =
+            parent.children().filter(|child| child.is_element() && child.tag_name().name() == self.name);
+        named
+            .zip(1..)
+            .filter(|(_, number)| self.index.is_none_or(|index| index == *number))
+            .map(|(child, _)| child)
+            .filter(|child| self.attribute.is_none_or(|(name, value)| child.attribute(name) == Some(value)))
     }
-}
-
-/// Returns the first element at a path.
-fn find<'t>(text: &'t str, path: &str) -> Option<Element<'t>> {
-    let mut steps: Vec<Step<'_>> = path.trim_start_matches('/').split('/').map(Step::parse).collect();
-    // Number of open elements, and how many of them are on the path, counted from the root.
-    let (mut open, mut met) = (0_usize, 0_usize);
-    let mut rest = text;
-    while let Some((_, after)) = rest.split_once('<') {
-        if let Some(after) = skipped(after) {
-            rest = after;
-        } else if let Some(after) = after.strip_prefix('/') {
-            rest = after;
-            open = open.checked_sub(1)?;
-            met = met.min(open);
-        } else {
-            let element = start(after)?;
-            rest = element.after;
-            let is_met = open == met && steps.get_mut(met).is_some_and(|step| step.is_met(&element));
-            if is_met && met + 1 == steps.len() {
-                return Some(element);
-            }
-            if !element.is_empty {
-                open += 1;
-                met += usize::from(is_met);
-                if is_met && let Some(next) = steps.get_mut(met) {
-                    next.seen = 0;
-                }
-            }
-        }
-    }
-    None
-}
-
-/// Skips comments, declarations and raw text after `<`.
-fn skipped(text: &str) -> Option<&str> {
-    let ends = [("!--", "-->"), ("![CDATA[", "]]>"), ("?", "?>"), ("!", ">")];
-    let (start, end) = ends.into_iter().find(|(start, _)| text.starts_with(start))?;
-    Some(text.get(start.len()..).and_then(|text| text.split_once(end)).map_or("", |(_, after)| after))
-}
-
-/// Parses a start tag after its `<`. Namespace prefixes are removed.
-fn start(text: &str) -> Option<Element<'_>> {
-    let mut quote = None;
-    let end = text.bytes().position(|byte| match quote {
-        Some(open) => {
-            quote = Some(open).filter(|open| *open != byte);
-            false
-        }
-        None => {
-            quote = Some(byte).filter(|byte| matches!(byte, b'"' | b'\''));
-            byte == b'>'
-        }
-    })?;
-    let (inner, after) = (text.get(..end)?, text.get(end + 1..)?);
-    let (inner, is_empty) = inner.strip_suffix('/').map_or((inner, false), |inner| (inner, true));
-    let (name, attributes) = inner.split_once(|char: char| char.is_ascii_whitespace()).unwrap_or((inner, ""));
-    let name = name.rsplit(':').next().unwrap_or_default();
-    Some(Element { name, attributes, is_empty, after })
-}
-
-/// Returns the value of an attribute, with its escapes.
-fn attribute<'t>(attributes: &'t str, name: &str) -> Option<&'t str> {
-    let mut rest = attributes;
-    loop {
-        let (other, after) = rest.split_once('=')?;
-        let after = after.trim_start();
-        let quote = after.chars().next().filter(|quote| matches!(quote, '"' | '\''))?;
-        let (value, after) = after.get(1..)?.split_once(quote)?;
-        if other.trim() == name {
-            return Some(value);
-        }
-        rest = after;
-    }
-}
-
-/// Returns the text before the next element, including raw sections.
-fn text_of(after: &str) -> String {
-    let (text, next) = after.split_once('<').unwrap_or((after, ""));
-    let raw = next.strip_prefix("![CDATA[").and_then(|raw| raw.split_once("]]>"));
-    match raw {
-        Some((raw, after)) => {
-            [unescape(text), raw.to_owned(), unescape(after.split('<').next().unwrap_or_default())].concat()
-        }
-        None => unescape(text),
-    }
-}
-
-/// Decodes references such as `&amp;` and `&#233;`. Unknown ones are not changed.
-fn unescape(text: &str) -> String {
-    let mut parts = text.split('&');
-    let mut unescaped = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let character =
-            part.split_once(';').and_then(|(reference, after)| Some((character(reference)?, after)));
-        match character {
-            Some((character, after)) => {
-                unescaped.push(character);
-                unescaped.push_str(after);
-            }
-            None => unescaped.extend(["&", part]),
-        }
-    }
-    unescaped
-}
-
-fn character(reference: &str) -> Option<char> {
-    Some(match reference {
-        "amp" => '&',
-        "lt" => '<',
-        "gt" => '>',
-        "quot" => '"',
-        "apos" => '\'',
-        _ => {
-            let number = reference.strip_prefix('#')?;
-            let code = match number.strip_prefix(['x', 'X']) {
-                Some(digits) => u32::from_str_radix(digits, 16),
-                None => number.parse(),
-            };
-            char::from_u32(code.ok()?)?
-        }
-    })
 }
 
 #[cfg(test)]
@@ -211,10 +95,15 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    const EVENT: &str = "<?xml version='1.0'?><!-- <Event/> --><Event xmlns='http://example.com/a>b'><System><Provider Name=\"a&amp;b\" \
+    const EVENT: &str = "<?xml version='1.0'?><!-- <Event/> --><Event xmlns='http://example.com/a>b' xmlns:w='w'>\
+                         <System><Provider Name=\"a&amp;b\" \
                          Guid='1'/><Channel>Security</Channel></System><Other><Data Name='User'>wrong</Data></Other><EventData>\
                          <Data Name='User'>J\u{e9}&#x41;<![CDATA[<x>]]>!</Data><Data Name='Empty'/><w:Data Name='Last'>2</w:Data>\
                          </EventData><EventData><Data Name='Late'>3</Data></EventData></Event>";
+
+    fn text_at(text: &str, path: &str) -> String {
+        read_element(text, path, |element| element.text().map(str::to_owned))
+    }
 
     #[test]
     fn values_are_found_by_path() {
@@ -228,18 +117,33 @@ mod tests {
             ("/Event/Channel", ""),
             ("", ""),
         ] {
-            let found = find(EVENT, path).filter(|element| !element.is_empty);
-            assert_eq!(found.map(|element| text_of(element.after)).unwrap_or_default(), expected, "{path}");
+            assert_eq!(text_at(EVENT, path), expected, "{path}");
         }
-        let provider = find(EVENT, "/Event/System[1]/Provider").unwrap();
-        assert_eq!(attribute(provider.attributes, "Name").map(unescape).as_deref(), Some("a&b"));
-        assert_eq!(attribute(provider.attributes, "name"), None);
+        let of_provider = |name: &str| {
+            read_element(EVENT, "/Event/System[1]/Provider", |element| {
+                element.attribute(name).map(str::to_owned)
+            })
+        };
+        assert_eq!([of_provider("Name"), of_provider("name")], ["a&b", ""]);
+    }
+
+    #[test]
+    fn a_text_beyond_the_limits_has_no_values() {
+        let attributes: String = (0..=MAX_NAMES).map(|number| format!(" a{number}=''")).collect();
+        for text in [
+            format!("<a{attributes}>x</a>"),
+            format!("<a>x{}{}</a>", "<b>".repeat(20_000), "</b>".repeat(20_000)),
+            "<!DOCTYPE a [<!ENTITY e 'x'>]><a>&e;</a>".to_owned(),
+            "<a>x".to_owned(),
+        ] {
+            assert_eq!(text_at(&text, "/a"), "");
+        }
     }
 
     proptest! {
         #[test]
         fn any_text_can_be_searched(text in "(</?a|b='|[<>/&;'\"! \\[\\]-]|CDATA|\u{e9}){0,20}") {
-            let _ = find(&text, "/a/a[@b='x']").map(|element| (text_of(element.after), attribute(element.attributes, "b")));
+            let _ = text_at(&text, "/a/a[@b='x']");
         }
     }
 }
