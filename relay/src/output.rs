@@ -33,7 +33,8 @@ use crate::{
     format::{Encode, Unsendable, fields::EventFields},
 };
 use bytes::Bytes;
-use std::{fmt::Write as _, sync::Arc, time::Duration};
+use data_encoding::HEXLOWER;
+use std::{sync::Arc, time::Duration};
 use tokio::time::Instant;
 
 /// The factor by which a format makes usual events larger, at most.
@@ -267,11 +268,7 @@ impl Batch {
             digest.update(event.unique_id().as_bytes());
             digest.update(b"\n");
         }
-        digest.finish().as_ref().iter().take(16).fold(String::with_capacity(32), |mut id, byte| {
-            // Writing to a string cannot fail.
-            let _ = write!(id, "{byte:02x}");
-            id
-        })
+        HEXLOWER.encode(&digest.finish().as_ref()[..16])
     }
 }
 

@@ -1,8 +1,9 @@
 //! API keys of bouncers.
 
+use data_encoding::HEXLOWER;
 use ring::rand::{SecureRandom, SystemRandom};
 use sha2::{Digest, Sha256};
-use std::fmt::{self, Write};
+use std::fmt;
 
 /// An API key: 256 random bits as 64 hex digits. It is shown once; the ledger stores its SHA-256.
 #[derive(Clone)]
@@ -15,11 +16,7 @@ impl ApiKey {
     pub(crate) fn generate() -> Option<Self> {
         let mut bytes = [0; 32];
         SystemRandom::new().fill(&mut bytes).ok()?;
-        let mut text = String::with_capacity(Self::LEN);
-        for byte in bytes {
-            write!(text, "{byte:02x}").ok()?;
-        }
-        Some(Self(text))
+        Some(Self(HEXLOWER.encode(&bytes)))
     }
 
     pub(crate) fn as_str(&self) -> &str {

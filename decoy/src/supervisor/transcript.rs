@@ -1,6 +1,7 @@
 //! Turns the observations of a session into records with Cowrie's names, and into its summary for the cluster.
 
 use super::{listeners::Accepted, records::Records};
+use data_encoding::HEXLOWER;
 use netguard_core::{
     escape::{beginning, one_line},
     honeytoken::Honeytokens,
@@ -184,13 +185,9 @@ impl Transcript {
                 records.keep_file(&sha256, content);
                 add_file(summary, space, path, sha256, content.len() as u64)
             }
-            Observation::LargeFile { path, size, sha256 } => add_file(
-                summary,
-                space,
-                short(path),
-                sha256.map(|byte| format!("{byte:02x}")).concat(),
-                *size,
-            ),
+            Observation::LargeFile { path, size, sha256 } => {
+                add_file(summary, space, short(path), HEXLOWER.encode(sha256), *size)
+            }
             Observation::Forward { host, port } => (
                 "direct-tcpip.request",
                 "Forwarding refused".to_owned(),

@@ -9,6 +9,7 @@ pub use bundle::{Bundle, BundleError};
 pub use item::{ContentItem, ContentState, ContentVersion, MAX_CONTENT_TOTAL, MAX_CONTENTS};
 pub use trial::{Trial, UsedContent};
 
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use std::{fmt, str::FromStr};
@@ -39,7 +40,7 @@ impl ContentDigest {
 
 impl fmt::Display for ContentDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        HEXLOWER.encode_write(&self.0, f)
     }
 }
 
@@ -53,18 +54,8 @@ impl FromStr for ContentDigest {
     type Err = InvalidDigest;
 
     fn from_str(text: &str) -> Result<Self, InvalidDigest> {
-        let digits = text.as_bytes();
-        if digits.len() != 64 {
-            return Err(InvalidDigest);
-        }
-        let mut digest = [0; 32];
-        for (byte, pair) in digest.iter_mut().zip(digits.chunks_exact(2)) {
-            let value =
-                |digit: &u8| char::from(*digit).to_digit(16).and_then(|value| u8::try_from(value).ok());
-            let [high, low] = pair else { return Err(InvalidDigest) };
-            *byte = (value(high).ok_or(InvalidDigest)? << 4) | value(low).ok_or(InvalidDigest)?;
-        }
-        Ok(Self(digest))
+        let bytes = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).map_err(|_| InvalidDigest)?;
+        bytes.try_into().map(Self).map_err(|_| InvalidDigest)
     }
 }
 

@@ -12,6 +12,7 @@ mod tests;
 pub use partial::PartialBlob;
 
 use crate::ownership;
+use data_encoding::HEXLOWER;
 use ring::digest::{Context, SHA256};
 use std::{
     collections::BTreeMap,
@@ -33,7 +34,7 @@ pub struct BlobId(pub [u8; 32]);
 
 impl fmt::Display for BlobId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        HEXLOWER.encode_write(&self.0, f)
     }
 }
 
@@ -59,14 +60,7 @@ impl BlobId {
     }
 
     fn from_name(name: &str) -> Option<Self> {
-        let mut id = [0; 32];
-        if name.len() != 64 || !name.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f')) {
-            return None;
-        }
-        for (at, byte) in id.iter_mut().enumerate() {
-            *byte = u8::from_str_radix(name.get(2 * at..2 * at + 2)?, 16).ok()?;
-        }
-        Some(Self(id))
+        HEXLOWER.decode(name.as_bytes()).ok()?.try_into().ok().map(Self)
     }
 }
 

@@ -1,7 +1,8 @@
 //! The names, dates and numbers of one host, derived from its secret.
 
-use crate::template::{date, fill, hex};
+use crate::template::{date, fill};
 use base64::{Engine, prelude::BASE64_STANDARD};
+use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::fmt;
@@ -65,7 +66,7 @@ impl Persona {
             ["booted"] => date("%b %e %T", self.booted()),
             ["upper", name] => self.value(name).to_uppercase(),
             ["number", low, high] => self.number(name, number(low), number(high)).to_string(),
-            ["hex", length, _] => start(hex(&self.derive(name)), length),
+            ["hex", length, _] => start(HEXLOWER.encode(&self.derive(name)), length),
             ["base64", length, _] => start(BASE64_STANDARD.encode(self.derive(name)), length),
             ["crypt", length, _] => {
                 start(BASE64_STANDARD.encode(self.derive(name)).replace('+', "."), length)

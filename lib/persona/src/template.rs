@@ -42,7 +42,3 @@ pub(crate) fn date(format: &str, seconds: u64) -> String {
     let fields = pieces.map(|piece| piece.split_at_checked(1).unwrap_or(("", piece)));
     fields.fold(start, |all, (letter, text)| all + &field(letter) + text)
 }
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}

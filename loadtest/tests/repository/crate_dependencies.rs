@@ -157,6 +157,7 @@ const PURE: [&str; 5] =
 const CORE_DEPENDENCIES: &[&str] = &[
     "aho-corasick",
     "base64",
+    "data-encoding",
     "datasketches",
     "foldhash",
     "hashbrown",

@@ -1,7 +1,8 @@
 //! People and programs with an admin certificate.
 
-use super::{decisions::hex, format_iso};
+use super::format_iso;
 use crate::v1;
+use data_encoding::HEXLOWER;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -32,7 +33,7 @@ shown! {
 shown! {
     #[derive(Debug, Clone, Serialize, JsonSchema)]
     pub struct AdminCertificate from certificate: v1::AdminCertificate {
-        pub sha256: String = hex(&certificate.sha256),
+        pub sha256: String = HEXLOWER.encode(&certificate.sha256),
         /// Whether a coordinator recorded it when it was issued, or an owner accepted it.
         pub known: bool,
         /// The address from which it first connected, if that was before it was known.

@@ -5,6 +5,7 @@ use crate::{
     convert,
     v1::{self, Origin, Proof, Verb, target},
 };
+use data_encoding::HEXLOWER;
 use netguard_core::{decision::only_at, net::Prefix, subject::Service};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -17,7 +18,7 @@ shown! {
         let (verb, origin, proof) = (decision.verb(), decision.origin(), decision.proof());
         let score = decision.score.unwrap_or_default();
     } {
-        pub id: String = hex(&decision.id),
+        pub id: String = HEXLOWER.encode(&decision.id),
         pub verb: &'static str = verb_name(verb),
         pub target: String = format_target(decision.target.as_ref()),
         /// What a scoped block closes: `web`, `mail`, `ssh` or a number. Without it, a decision is about all ports.
@@ -214,17 +215,6 @@ const fn origin_name(origin: Origin) -> &'static str {
 #[allow(clippy::cast_precision_loss, reason = "the result is only shown")]
 fn to_points(milli: u64) -> f64 {
     milli as f64 / 1_000.0
-}
-
-/// Returns the bytes as lowercase hex digits. Each id in a list is written so, so it needs a single allocation.
-pub(super) fn hex(bytes: &[u8]) -> String {
-    let digit = |half: u8| char::from_digit(u32::from(half), 16).unwrap_or_default();
-    let mut text = String::with_capacity(bytes.len() * 2);
-    for &byte in bytes {
-        text.push(digit(byte >> 4));
-        text.push(digit(byte & 15));
-    }
-    text
 }
 
 /// Formats a prefix; a malformed one is shown as `?`.

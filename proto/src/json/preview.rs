@@ -1,11 +1,8 @@
 //! What a change would do.
 
-use super::{
-    Conversation, Decision,
-    decisions::{hex, with_stopped},
-    format_iso,
-};
+use super::{Conversation, Decision, decisions::with_stopped, format_iso};
 use crate::v1::{self, Verb, preview_request::Change};
+use data_encoding::HEXLOWER;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::fmt::Write as _;
@@ -44,7 +41,7 @@ shown! {
         /// Who communicated with your hosts, and could not any more. Null if the change stops nobody.
         pub affected: Option<AffectedPeers> = preview.affected.map(AffectedPeers::from),
         /// The same as long as the outcome is the same, apart from times.
-        pub fingerprint: String = hex(&preview.fingerprint),
+        pub fingerprint: String = HEXLOWER.encode(&preview.fingerprint),
         /// The command of `netguard-admin` that takes the change back.
         pub undo: Option<String> = commands_of(preview.undo.into_iter().chain(preview.undo_steps)),
     }

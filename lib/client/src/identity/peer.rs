@@ -1,6 +1,7 @@
 //! Rules that a peer's certificate has to follow in addition to the chain check.
 
 use super::{SpiffeParts, certificates};
+use data_encoding::HEXLOWER;
 use std::time::{Duration, SystemTime};
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate};
 
@@ -113,7 +114,7 @@ pub fn peer_identity_from_cert(der: &[u8]) -> Result<PeerCert, PeerCertError> {
         spiffe,
         not_before: to_time(validity.not_before.timestamp())?,
         not_after: to_time(validity.not_after.timestamp())?,
-        serial: certificate.raw_serial().iter().map(|byte| format!("{byte:02x}")).collect(),
+        serial: HEXLOWER.encode(certificate.raw_serial()),
         fingerprint: digest(der)?,
         public_key: certificate.public_key().raw.to_vec(),
         issuer: digest(certificate.issuer().as_raw())?,

@@ -5,6 +5,7 @@
 
 use crate::known_coordinators::usable;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
+use data_encoding::HEXLOWER;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::{fmt, hint::black_box, str::FromStr};
 
@@ -98,10 +99,9 @@ impl fmt::Debug for JoinToken {
 /// Formats the whole token with its secret, to hand it out once.
 impl fmt::Display for JoinToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{PREFIX}.{:016x}.", self.id)?;
-        self.secret.iter().try_for_each(|byte| write!(f, "{byte:02x}"))?;
-        f.write_str(".")?;
-        self.ca_spki_sha256.iter().try_for_each(|byte| write!(f, "{byte:02x}"))?;
+        let secret = HEXLOWER.encode(&self.secret);
+        let pin = HEXLOWER.encode(&self.ca_spki_sha256);
+        write!(f, "{PREFIX}.{:016x}.{secret}.{pin}", self.id)?;
         if self.servers.is_empty() {
             return Ok(());
         }
@@ -150,18 +150,8 @@ fn parse_hex<const N: usize>(text: &str) -> Result<[u8; N], TokenError> {
     if text.len() != 2 * N {
         return Err(TokenError::Length);
     }
-    let digit = |byte: u8| match byte {
-        b'0'..=b'9' => Ok(byte - b'0'),
-        b'a'..=b'f' => Ok(byte - b'a' + 10),
-        _ => Err(TokenError::Digit),
-    };
-    let mut out = [0; N];
-    for (slot, pair) in out.iter_mut().zip(text.as_bytes().chunks_exact(2)) {
-        if let [high, low] = pair {
-            *slot = digit(*high)? << 4 | digit(*low)?;
-        }
-    }
-    Ok(out)
+    let bytes = HEXLOWER.decode(text.as_bytes()).map_err(|_| TokenError::Digit)?;
+    bytes.try_into().map_err(|_| TokenError::Length)
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Identifies pods by the tokens of their service accounts, which the API server reviews.
 
 use super::{ApiClient, ApiError, KubernetesConfig};
+use data_encoding::HEXLOWER;
 use netguard_core::identity::{Role, is_name};
 use netguard_daemon::BoxFuture;
 use serde_json::{Value, json};
@@ -106,7 +107,7 @@ pub(super) fn agent_name(name: &str) -> String {
         return name.to_owned();
     }
     let digest = Sha256::digest(name);
-    let digest: String = digest.iter().take(6).map(|byte| format!("{byte:02x}")).collect();
+    let digest = HEXLOWER.encode(&digest[..6]);
     let kept: String = name
         .chars()
         .filter(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '.' | '-'))

@@ -4,6 +4,7 @@
 //! any text.
 
 use super::Hash;
+use data_encoding::HEXLOWER;
 use std::{fmt, str::FromStr};
 
 /// The prefix of every head, with the version of its format.
@@ -39,7 +40,9 @@ impl fmt::Display for AuditHead {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { cluster, at, last, entries, by_people } = self;
         write!(f, "{PREFIX}{cluster}.{at}.{last}")?;
-        [entries, by_people].into_iter().try_for_each(|tree| write!(f, ".{}.{}", tree.size, hex(&tree.root)))
+        [entries, by_people]
+            .into_iter()
+            .try_for_each(|tree| write!(f, ".{}.{}", tree.size, HEXLOWER.encode(&tree.root)))
     }
 }
 
@@ -52,7 +55,7 @@ pub struct SignedAuditHead {
 
 impl fmt::Display for SignedAuditHead {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.head, hex(&self.signature))
+        write!(f, "{}.{}", self.head, HEXLOWER.encode(&self.signature))
     }
 }
 
@@ -74,8 +77,11 @@ fn read(text: &str) -> Option<SignedAuditHead> {
     let [cluster, at, last, size, root, size_by_people, root_by_people, signature] = fields[..] else {
         return None;
     };
-    let tree = |size: &str, root| {
-        Some(TreeHead { size: size.parse().ok()?, root: parse_hex(root)?.try_into().ok()? })
+    let tree = |size: &str, root: &str| {
+        Some(TreeHead {
+            size: size.parse().ok()?,
+            root: HEXLOWER.decode(root.as_bytes()).ok()?.try_into().ok()?,
+        })
     };
     let head = AuditHead {
         cluster: cluster.to_owned(),
@@ -84,7 +90,7 @@ fn read(text: &str) -> Option<SignedAuditHead> {
         entries: tree(size, root)?,
         by_people: tree(size_by_people, root_by_people)?,
     };
-    Some(SignedAuditHead { head, signature: parse_hex(signature)? })
+    Some(SignedAuditHead { head, signature: HEXLOWER.decode(signature.as_bytes()).ok()? })
 }
 
 impl SignedAuditHead {
@@ -106,22 +112,4 @@ impl SignedAuditHead {
         latest.reverse();
         latest
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-/// Parses lower-case hexadecimal.
-fn parse_hex(text: &str) -> Option<Vec<u8>> {
-    let digit = |byte: u8| match byte {
-        b'0'..=b'9' => Some(byte - b'0'),
-        b'a'..=b'f' => Some(byte - b'a' + 10),
-        _ => None,
-    };
-    let pairs = text.as_bytes().chunks(2).map(|pair| match pair {
-        [high, low] => Some(digit(*high)? << 4 | digit(*low)?),
-        _ => None,
-    });
-    pairs.collect()
 }

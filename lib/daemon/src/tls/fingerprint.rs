@@ -1,5 +1,6 @@
 //! The fingerprint of a certificate, as OpenSSL and browsers show it.
 
+use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -12,7 +13,7 @@ pub struct Fingerprint(String);
 impl Fingerprint {
     #[must_use]
     pub fn of(certificate: &[u8]) -> Self {
-        Self(digest(&SHA256, certificate).as_ref().iter().map(|byte| format!("{byte:02x}")).collect())
+        Self(HEXLOWER.encode(digest(&SHA256, certificate).as_ref()))
     }
 }
 

@@ -1,8 +1,9 @@
 //! Digests of secrets.
 
+use data_encoding::HEXLOWER;
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
-use std::fmt::{self, Write as _};
+use std::fmt;
 
 /// The SHA-256 of a session's, an API token's, a link's or a browser's secret.
 ///
@@ -21,11 +22,7 @@ impl SecretHash {
     /// Returns a public id for it: 16 hex digits, which say nothing about the secret.
     #[must_use]
     pub fn id(&self) -> String {
-        self.0.iter().take(8).fold(String::with_capacity(16), |mut id, byte| {
-            // Writing to a string never fails.
-            let _ = write!(id, "{byte:02x}");
-            id
-        })
+        HEXLOWER.encode(&self.0[..8])
     }
 }
 

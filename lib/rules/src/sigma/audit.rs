@@ -8,6 +8,7 @@
 //! have their fields within `msg='…'`. With `log_format = ENRICHED`, names are appended to the numbers, as in
 //! `SYSCALL=execve`.
 
+use data_encoding::HEXUPPER;
 use std::borrow::Cow;
 
 /// Most fields of a record that are parsed. A command may have thousands of arguments.
@@ -107,21 +108,9 @@ fn is_argument(name: &[u8]) -> bool {
 
 /// Decodes hexadecimal digits in upper case. Returns `None` for any other text.
 fn decode(text: &[u8]) -> Option<Vec<u8>> {
-    let digit = |byte: u8| match byte {
-        b'0'..=b'9' => Some(byte - b'0'),
-        b'A'..=b'F' => Some(byte - b'A' + 10),
-        _ => None,
-    };
-    let pairs = text.chunks_exact(2);
-    if text.is_empty() || !pairs.remainder().is_empty() {
-        return None;
-    }
-    let decoded = pairs.map(|pair| match pair {
-        [high, low] => Some((digit(*high)? << 4) | digit(*low)?),
-        _ => None,
-    });
+    let decoded = HEXUPPER.decode(text).ok().filter(|bytes| !bytes.is_empty())?;
     // NUL separates arguments, and the byte 1 separates keys.
-    decoded.map(|byte| byte.map(|byte| if byte <= 1 { b' ' } else { byte })).collect()
+    Some(decoded.into_iter().map(|byte| if byte <= 1 { b' ' } else { byte }).collect())
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //! other fingerprints of that family is incompatible with ours.
 
 use super::hello::{ClientHello, is_grease, numbers};
+use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use std::fmt;
 
@@ -86,7 +87,7 @@ fn digest(numbers: impl IntoIterator<Item = u16>, after: impl Iterator<Item = u1
     let mut text = String::with_capacity(512);
     for number in numbers {
         text.push_str(if text.is_empty() { "" } else { "," });
-        push_hexadecimal(&mut text, &number.to_be_bytes());
+        HEXLOWER.encode_append(&number.to_be_bytes(), &mut text);
     }
     if text.is_empty() {
         return "000000000000".to_owned();
@@ -94,16 +95,11 @@ fn digest(numbers: impl IntoIterator<Item = u16>, after: impl Iterator<Item = u1
     let mut separator = "_";
     for number in after {
         text.push_str(separator);
-        push_hexadecimal(&mut text, &number.to_be_bytes());
+        HEXLOWER.encode_append(&number.to_be_bytes(), &mut text);
         separator = ",";
     }
     let digest = Sha256::digest(&text);
     text.clear();
-    push_hexadecimal(&mut text, digest.get(..6).unwrap_or_default());
+    HEXLOWER.encode_append(digest.get(..6).unwrap_or_default(), &mut text);
     text
-}
-
-fn push_hexadecimal(text: &mut String, bytes: &[u8]) {
-    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
-    text.extend(digits.filter_map(|digit| char::from_digit(digit.into(), 16)));
 }

@@ -4,20 +4,19 @@ use super::{
     call::{Call, Outcome},
     printing::unescape,
 };
-use crate::{
-    shell::{
-        arithmetic::integer,
-        run::{MAX_OUTPUT, Run, bytes, text},
-    },
-    template::hex,
+use crate::shell::{
+    arithmetic::integer,
+    run::{MAX_OUTPUT, Run, bytes, text},
 };
 use base64::{Engine, prelude::BASE64_STANDARD};
+use data_encoding::HEXLOWER;
 use sha2::Digest;
 
 pub(super) fn convert(run: &mut Run<'_, '_>, call: &Call<'_>) -> Outcome {
     for (file, content) in call.inputs(run, 0) {
-        let (lines, sum) =
-            (content.split_terminator('\n'), |digest: &[u8]| format!("{}  {file}\n", hex(digest)));
+        let (lines, sum) = (content.split_terminator('\n'), |digest: &[u8]| {
+            format!("{}  {file}\n", HEXLOWER.encode(digest))
+        });
         run.print(match call.name {
             "tac" => lines.rev().flat_map(|line| [line, "\n"]).collect(),
             "rev" => lines.flat_map(|line| line.chars().rev().chain(['\n'])).collect(),
@@ -50,13 +49,15 @@ pub(super) fn dump(run: &mut Run<'_, '_>, call: &Call<'_>) -> Outcome {
     content.truncate(call.number("nNl").unwrap_or(usize::MAX).min(MAX_OUTPUT / 4));
     run.view.spend(50 * content.len());
     for (row, offset) in content.chunks(if call.has("p") { 30 } else { 16 }).zip((0..).step_by(16)) {
-        let groups = |bytes: &[u8], size| bytes.chunks(size).map(hex).collect::<Vec<_>>().join(" ");
+        let groups = |bytes: &[u8], size| {
+            bytes.chunks(size).map(|group| HEXLOWER.encode(group)).collect::<Vec<_>>().join(" ")
+        };
         let shown: String =
             row.iter().map(|byte| if (32..127).contains(byte) { char::from(*byte) } else { '.' }).collect();
         let swapped: Vec<_> = row.chunks(2).flat_map(|pair| [*pair.get(1).unwrap_or(&0), pair[0]]).collect();
         let (left, right) = row.split_at(row.len().min(8));
         run.line(match call.name {
-            "xxd" if call.has("p") => hex(row),
+            "xxd" if call.has("p") => HEXLOWER.encode(row),
             "xxd" => format!("{offset:08x}: {:41}{shown}", groups(row, 2)),
             "od" if call.has("A") => format!(" {}", groups(row, 1)),
             "od" => format!("{offset:07o} {}", groups(row, 1)),

@@ -4,6 +4,7 @@ use super::{
     answers::add_text,
     values::{InvalidMessage, Value, Values},
 };
+use data_encoding::HEXLOWER;
 use rmp::encode::{self, ByteBuf};
 use sha2::{Digest as _, Sha512};
 use std::fmt;
@@ -100,7 +101,7 @@ impl<'a> Handshake<'a> {
             .chain_update(self.nonce)
             .chain_update(&self.key.0)
             .finalize();
-        digest.iter().map(|byte| format!("{byte:02x}")).collect()
+        HEXLOWER.encode(&digest)
     }
 }
 
