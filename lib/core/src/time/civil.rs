@@ -1,9 +1,15 @@
 //! Dates and times of day as programs write them into logs.
 
-use super::{
-    Timestamp,
-    eve::{SECONDS_PER_DAY, date, days_since_1970},
+use super::Timestamp;
+use std::borrow::Cow;
+use time::{
+    Date, Month, OffsetDateTime, UtcDateTime,
+    format_description::{BorrowedFormatItem, well_known::Rfc3339},
+    macros::format_description,
 };
+
+const ACCESS_LOG_FORMAT: &[BorrowedFormatItem<'_>] =
+    format_description!("[day]/[month repr:short]/[year]:[hour]:[minute]:[second] +0000");
 
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
@@ -26,22 +32,19 @@ impl CivilTime {
     /// is no such time, or if it was before 1970.
     #[must_use]
     pub fn at_offset(self, offset: i32) -> Option<Timestamp> {
-        let (year, month, day) = (u64::from(self.year), u64::from(self.month), u64::from(self.day));
-        let days = days_since_1970(year, month, day)?;
-        if date(days) != (year, month, day) || self.hour > 23 || self.minute > 59 || self.second > 60 {
-            return None;
-        }
-        let of_day = u64::from(self.hour) * 3_600 + u64::from(self.minute) * 60 + u64::from(self.second);
-        let seconds = (days * SECONDS_PER_DAY + of_day).checked_add_signed(-i64::from(offset))?;
-        Some(Timestamp::from_secs(seconds))
+        let month = Month::try_from(self.month).ok()?;
+        let date = Date::from_calendar_date(self.year.into(), month, self.day).ok()?;
+        let leap_second = u8::from(self.second == 60);
+        let local = date.with_hms(self.hour, self.minute, self.second - leap_second).ok()?;
+        let seconds = local.as_utc().unix_timestamp() + i64::from(leap_second) - i64::from(offset);
+        u64::try_from(seconds).ok().map(Timestamp::from_secs)
     }
 
     /// Does the same as [`Self::at_offset`] for formats without a year: takes the one in which the result is
     /// nearest to `now`.
     #[must_use]
     pub fn nearest_to(self, now: Timestamp, offset: i32) -> Option<Timestamp> {
-        let (this_year, ..) = date(now.min(Timestamp::MAX_SANE).as_secs() / SECONDS_PER_DAY);
-        let this_year = u16::try_from(this_year).ok()?;
+        let this_year = u16::try_from(to_utc(now).year()).ok()?;
         [this_year.saturating_sub(1), this_year, this_year.saturating_add(1)]
             .into_iter()
             .filter_map(|year| Self { year, ..self }.at_offset(offset))
@@ -59,83 +62,28 @@ pub fn month_from_name(name: &[u8]) -> Option<u8> {
 /// Formats a time as access logs do, in UTC: `24/Dec/2026:10:43:17 +0000`.
 #[must_use]
 pub fn access_log_time(at: Timestamp) -> String {
-    let seconds = at.min(Timestamp::MAX_SANE).as_secs();
-    let (year, month, day) = date(seconds / SECONDS_PER_DAY);
-    let month = (1..).zip(MONTHS).find(|(number, _)| *number == month).map_or("", |(_, name)| name);
-    let (hour, minute, second) = (seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60);
-    format!("{day:02}/{month}/{year:04}:{hour:02}:{minute:02}:{second:02} +0000")
+    to_utc(at).format(ACCESS_LOG_FORMAT).unwrap_or_default()
+}
+
+/// Returns the date and the time of day, at most those of [`Timestamp::MAX_SANE`].
+pub(super) fn to_utc(at: Timestamp) -> UtcDateTime {
+    let nanoseconds = i128::from(at.min(Timestamp::MAX_SANE).as_micros()) * 1_000;
+    UtcDateTime::from_unix_timestamp_nanos(nanoseconds).unwrap_or(UtcDateTime::MAX)
 }
 
 /// Parses a time of RFC 3339, such as `2026-12-24T10:43:17.5+01:00`. The time zone is required; its colon is not.
 #[must_use]
 pub fn parse_iso_time(text: &[u8]) -> Option<Timestamp> {
-    let mut text = Cursor(text);
-    let year = u16::try_from(text.number(4)?).ok()?;
-    text.skip(b"-")?;
-    let month = text.two_digits()?;
-    text.skip(b"-")?;
-    let day = text.two_digits()?;
-    text.skip(b"Tt ")?;
-    let hour = text.two_digits()?;
-    text.skip(b":")?;
-    let minute = text.two_digits()?;
-    text.skip(b":")?;
-    let second = text.two_digits()?;
-    let micros = if text.skip(b".").is_some() { text.micros() } else { 0 };
-    let offset = text.offset()?;
-    let at = CivilTime { year, month, day, hour, minute, second }.at_offset(offset)?;
-    text.0.is_empty().then_some(at.saturating_add_micros(micros))
-}
-
-/// The rest of a text that is being read.
-struct Cursor<'a>(&'a [u8]);
-
-impl Cursor<'_> {
-    /// Reads a number of exactly `length` digits.
-    fn number(&mut self, length: usize) -> Option<u32> {
-        let (digits, rest) = self.0.split_at_checked(length)?;
-        let number = digits.iter().try_fold(0_u32, |number, digit| {
-            let digit = char::from(*digit).to_digit(10)?;
-            number.checked_mul(10)?.checked_add(digit)
-        })?;
-        self.0 = rest;
-        Some(number)
-    }
-
-    fn two_digits(&mut self) -> Option<u8> {
-        self.number(2).and_then(|number| u8::try_from(number).ok())
-    }
-
-    /// Skips one byte if it is among these, and returns it.
-    fn skip(&mut self, any_of: &[u8]) -> Option<u8> {
-        let (first, rest) = self.0.split_first()?;
-        any_of.contains(first).then(|| {
-            self.0 = rest;
-            *first
-        })
-    }
-
-    /// Reads the digits after the decimal point of the seconds. Those after the sixth do not count.
-    fn micros(&mut self) -> u64 {
-        let (mut micros, mut unit) = (0, 100_000);
-        while let Some(digit) = self.skip(b"0123456789") {
-            micros += u64::from(digit - b'0') * unit;
-            unit /= 10;
+    // Suricata and `strftime` write the zone as `+0100`.
+    let text = match text {
+        [local @ .., sign @ (b'+' | b'-'), hour_1, hour_2, minute_1, minute_2] => {
+            Cow::Owned([local, &[*sign, *hour_1, *hour_2, b':', *minute_1, *minute_2]].concat())
         }
-        micros
-    }
-
-    /// Reads the time zone as seconds ahead of UTC.
-    fn offset(&mut self) -> Option<i32> {
-        let sign = match self.skip(b"Zz+-")? {
-            b'+' => 1,
-            b'-' => -1,
-            _ => return Some(0),
-        };
-        let hours = i32::from(self.two_digits()?);
-        self.skip(b":");
-        Some(sign * (hours * 3_600 + i32::from(self.two_digits()?) * 60))
-    }
+        _ => Cow::Borrowed(text),
+    };
+    let at = OffsetDateTime::parse(str::from_utf8(&text).ok()?, &Rfc3339).ok()?;
+    let seconds = u64::try_from(at.unix_timestamp()).ok()?;
+    Some(Timestamp::from_secs(seconds).saturating_add_micros(at.microsecond().into()))
 }
 
 #[cfg(test)]
