@@ -4,7 +4,7 @@ use crate::{
     Failure,
     cluster::{Cluster, ClusterClock},
 };
-pub(crate) use netguard_client::duration::parse_seconds;
+pub(crate) use netguard_core::time::parse_seconds;
 use netguard_proto::json::format_iso;
 use std::time::{Duration, SystemTime};
 

@@ -10,7 +10,6 @@ pub mod cluster;
 pub mod connection;
 pub mod coordinators;
 pub mod crypto;
-pub mod duration;
 pub mod encryption;
 pub mod endpoints;
 pub mod enrolment;

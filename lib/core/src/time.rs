@@ -2,9 +2,11 @@
 
 mod civil;
 mod eve;
+mod seconds;
 
 pub use civil::{CivilTime, access_log_time, month_from_name, parse_iso_time};
 pub use eve::{eve_time, parse_eve_time};
+pub use seconds::parse_seconds;
 
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, SystemTime};

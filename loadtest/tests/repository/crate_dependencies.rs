@@ -161,6 +161,7 @@ const CORE_DEPENDENCIES: &[&str] = &[
     "datasketches",
     "foldhash",
     "hashbrown",
+    "humantime",
     "ipnet",
     "memchr",
     "netguard-core",

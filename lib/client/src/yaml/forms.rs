@@ -7,7 +7,7 @@ use super::{
     mismatch::Mismatch,
     tree::{Content, Node},
 };
-use crate::duration::parse_seconds;
+use netguard_core::time::parse_seconds;
 use serde::de::{
     DeserializeSeed, Deserializer, Error as _, IntoDeserializer, MapAccess, SeqAccess, Unexpected, Visitor,
     value::{MapAccessDeserializer, MapDeserializer},

@@ -1,7 +1,7 @@
 //! The settings of learned models.
 
 use super::PolicyError;
-use crate::time::format_duration;
+use crate::time::{format_duration, parse_seconds};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -98,14 +98,7 @@ impl TryFrom<String> for TrainingInterval {
     type Error = &'static str;
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
-        let add = |sum: u64, term: &str| {
-            let mut units = [('d', DAY), ('h', HOUR), ('m', 60), ('s', 1)].into_iter();
-            let (count, seconds) =
-                units.find_map(|(unit, seconds)| Some((term.strip_suffix(unit)?, seconds)))?;
-            count.parse::<u64>().ok()?.checked_mul(seconds)?.checked_add(sum)
-        };
-        let seconds = text.split_inclusive(char::is_alphabetic).try_fold(0, add);
-        seconds.map(Self).ok_or("train_every takes a duration, such as 12h or 30d")
+        parse_seconds(&text).map(Self).map_err(|_| "train_every takes a duration, such as 12h or 30d")
     }
 }
 
