@@ -1,6 +1,7 @@
 //! YAML files with several documents, each of which is read or refused on its own.
 
 use super::{ItemError, Problem};
+use encoding_rs::UTF_8;
 use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use std::{borrow::Cow, cell::Cell, fmt};
 
@@ -30,28 +31,17 @@ pub fn decode<'a>(file: &str, content: &'a [u8]) -> Result<Cow<'a, str>, Problem
     if content.len() > MAX_FILE_BYTES {
         return Err(problem(1, format!("the file has more than {} MiB", MAX_FILE_BYTES >> 20)));
     }
-    let text = match content {
-        [0xff, 0xfe, units @ ..] => Cow::Owned(decode_utf16(units, u16::from_le_bytes)),
-        [0xfe, 0xff, units @ ..] => Cow::Owned(decode_utf16(units, u16::from_be_bytes)),
-        _ => {
-            let content = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(content);
-            Cow::Borrowed(std::str::from_utf8(content).map_err(|error| {
-                let before = content.get(..error.valid_up_to()).unwrap_or_default();
-                let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-                problem(line, "the file is not UTF-8: save it in this encoding".to_owned())
-            })?)
-        }
-    };
+    // A byte-order mark selects UTF-16, the default of PowerShell.
+    let (text, encoding, has_errors) = UTF_8.decode(content);
+    if has_errors && encoding == UTF_8 {
+        let before = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+        let line = 1 + before.matches('\n').count();
+        return Err(problem(line, "the file is not UTF-8: save it in this encoding".to_owned()));
+    }
     match text.contains(['\r', NO_BREAK_SPACE]) {
         true => Ok(Cow::Owned(text.replace("\r\n", "\n").replace('\r', "\n").replace(NO_BREAK_SPACE, " "))),
         false => Ok(text),
     }
-}
-
-/// Decodes UTF-16, the default of PowerShell. `read` combines two bytes in the right order.
-fn decode_utf16(units: &[u8], read: fn([u8; 2]) -> u16) -> String {
-    let units = units.chunks_exact(2).filter_map(|pair| pair.try_into().ok().map(read));
-    char::decode_utf16(units).map(|char| char.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
 }
 
 /// Returns the documents of a decoded file, without empty ones.
