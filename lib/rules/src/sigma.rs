@@ -4,6 +4,9 @@
 //! [`SigmaReader`] parses the files of a pack, [`SigmaRules`] compiles several packs, and [`SigmaEngine`] judges
 //! lines. A rule is about one event. Correlations define how many events are an attack.
 //!
+//! rsigma-eval 0.23 is not used, since the size of its regular expressions cannot be limited. Each may take the
+//! default of 10 MiB, instead of 256 KiB.
+//!
 //! Invariants: a rule that cannot work as its author intended is disabled and reported; a rule runs only on lines
 //! that contain one of its texts; the events that are counted on this host are limited.
 
