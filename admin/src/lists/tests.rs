@@ -196,7 +196,14 @@ fn invalid_lines_are_reported_up_to_a_limit() {
 
 #[test]
 fn durations_are_whole_seconds_and_never_guessed() {
-    for (text, expected) in [("90", 90), ("4h", 14_400), ("3h59m49.57s", 14_389), ("59m3s512ms", 3_543)] {
+    for (text, expected) in [
+        ("90", 90),
+        ("4h", 14_400),
+        ("1.5h", 5_400),
+        ("1H30M", 5_400),
+        ("3h59m49.57s", 14_389),
+        ("59m3s512ms", 3_543),
+    ] {
         assert_eq!(parse_duration(text, 1), Some(expected), "{text}");
     }
     let bad = [
@@ -206,7 +213,7 @@ fn durations_are_whole_seconds_and_never_guessed() {
         "-2s",
         "0s",
         "1e9",
-        "1.5h",
+        "18446744073709551615s 1000ms",
         "5M",
         "4:00",
         "18446744073709551616",

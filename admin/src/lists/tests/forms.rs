@@ -330,8 +330,6 @@ fn tables_are_read_in_every_common_variant() {
         ("order", "reason,address,duration\n\"spam, much\",203.0.113.21,30d\nscan,203.0.113.22,4h\n".into()),
         ("words", clean.replace("30d", "30 days").replace("4h", "4 Hours")),
         ("seconds", clean.replace("30d", "2592000").replace("4h", "14400.0")),
-        ("spreadsheet's time", clean.replace("4h", "04:00:00")),
-        ("ISO 8601", clean.replace("30d", "P30D").replace("4h", "PT4H")),
         ("no-break spaces", clean.replace(' ', "\u{a0}")),
         ("index column", ",address,duration,reason\n0,203.0.113.21,30d,\"spam, much\"\n1,203.0.113.22,4h,scan\n".into()),
         ("line end in a cell", clean.replace("spam, much", "spam,\nmuch").replace("spam,\nmuch", "spam,\n much")),

@@ -24,6 +24,10 @@ const NEVER: [&str; 12] = [
     "unlimited",
 ];
 
+/// Limits of a duration's text, and of each number in it. humantime 2.4 panics on a sum of exactly 2^64 seconds.
+const MAX_LENGTH: usize = 64;
+const MAX_DIGITS: usize = 10;
+
 /// Date formats that are not ambiguous. Without an offset, times are in UTC.
 const DATES: [&[BorrowedFormatItem<'_>]; 2] =
     [format_description!("[year]-[month]-[day]"), format_description!("[year]/[month]/[day]")];
@@ -36,9 +40,8 @@ const OFFSETS: [&[BorrowedFormatItem<'_>]; 3] = [
     format_description!("[offset_hour sign:mandatory]"),
 ];
 
-/// Parses a duration into whole seconds: `4h`, `30 days`, `1h30m`, Go's `3h59m49.57s`, `P30D`, `04:00:00`, words
-/// and -1 for [`FOREVER`], or a bare number of `unit` seconds. Returns `None` for any other text, and for less than
-/// a second.
+/// Parses a duration into whole seconds: `4h`, `30 days`, `1h30m`, Go's `3h59m49.57s`, words and -1 for [`FOREVER`],
+/// or a bare number of `unit` seconds. Returns `None` for any other text, and for less than a second.
 pub fn parse_duration(text: &str, unit: u64) -> Option<u64> {
     let text = text.trim();
     if NEVER.iter().any(|never| text.eq_ignore_ascii_case(never)) {
@@ -50,73 +53,24 @@ pub fn parse_duration(text: &str, unit: u64) -> Option<u64> {
     let number = whole.map_or(text, |(whole, _)| whole);
     let seconds = if !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit()) {
         number.parse::<u64>().ok()?.checked_mul(unit)?
-    } else if let Some(seconds) = parse_clock(text).or_else(|| parse_iso(text)) {
-        seconds
     } else {
         parse_units(text)?
     };
     Some(seconds).filter(|seconds| *seconds > 0)
 }
 
-/// Parses `04:00:00`, the form in which spreadsheets show a duration.
-fn parse_clock(text: &str) -> Option<u64> {
-    let parts: Vec<u64> = text.split(':').map(|part| part.parse().ok()).collect::<Option<_>>()?;
-    match parts.as_slice() {
-        [hours, minutes @ 0..60, seconds @ 0..60] => {
-            hours.checked_mul(3_600)?.checked_add(minutes * 60 + seconds)
-        }
-        _ => None,
-    }
-}
-
-/// Parses `P30D` and `PT4H30M` (ISO 8601). Months and years are refused, since they have no fixed length.
-fn parse_iso(text: &str) -> Option<u64> {
-    let text = text.to_ascii_lowercase();
-    let text = text.strip_prefix('p')?;
-    let (days, clock) = text.split_once('t').unwrap_or((text, ""));
-    let is_plain = |part: &str, units: &str| part.chars().all(|c| c.is_ascii_digit() || units.contains(c));
-    (is_plain(days, "dw") && is_plain(clock, "hms")).then(|| parse_units(&format!("{days}{clock}")))?
-}
-
-/// Parses numbers with their units, such as `1h30m`, `2 days 4 hours` and `4H`. Only seconds may have a fraction,
-/// which is dropped.
+/// Parses numbers with their units, in any letter case.
 fn parse_units(text: &str) -> Option<u64> {
-    let mut total = 0_u64;
-    let mut rest = text;
-    while !rest.is_empty() {
-        let digits = rest.find(|c: char| !c.is_ascii_digit()).filter(|end| *end > 0)?;
-        let (number, after) = rest.split_at_checked(digits)?;
-        let (after, has_fraction) = match after.strip_prefix('.') {
-            Some(fraction) => {
-                let unit = fraction.trim_start_matches(|c: char| c.is_ascii_digit());
-                if unit.len() == fraction.len() {
-                    return None;
-                }
-                (unit, true)
-            }
-            None => (after, false),
-        };
-        let after = after.trim_start();
-        let end = after.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(after.len());
-        let (unit, next) = after.split_at_checked(end)?;
-        // `M` alone is a month, or a mistyped `m`.
-        if unit == "M" && total == 0 && next.is_empty() {
-            return None;
-        }
-        let size = match unit.to_ascii_lowercase().as_str() {
-            "ms" | "us" | "ns" | "msec" => 0,
-            "s" | "sec" | "secs" | "second" | "seconds" => 1,
-            _ if has_fraction => return None,
-            "m" | "min" | "mins" | "minute" | "minutes" => 60,
-            "h" | "hr" | "hrs" | "hour" | "hours" => 3_600,
-            "d" | "day" | "days" => 86_400,
-            "w" | "week" | "weeks" => 604_800,
-            _ => return None,
-        };
-        total = total.checked_add(number.parse::<u64>().ok()?.checked_mul(size)?)?;
-        rest = next.trim_start_matches(|c: char| c == ',' || c.is_whitespace());
+    // `M` alone is a month, or a mistyped `m`.
+    let is_ambiguous = text.strip_suffix('M').is_some_and(|number| !number.contains(char::is_alphabetic));
+    let has_long_number = text.split(char::is_alphabetic).any(|number| {
+        let whole = number.split('.').next().unwrap_or(number);
+        whole.trim().len() > MAX_DIGITS
+    });
+    if is_ambiguous || has_long_number || text.len() > MAX_LENGTH {
+        return None;
     }
-    Some(total)
+    Some(humantime::parse_duration(&text.to_ascii_lowercase()).ok()?.as_secs())
 }
 
 /// Parses an end time, or a remaining duration, into seconds from `now` (in microseconds). 0 means that it has passed.
