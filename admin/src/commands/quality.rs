@@ -61,7 +61,7 @@ fn read(bytes: &[u8]) -> Result<Vec<v1::QualityFigure>, String> {
     if bytes.len() > MAX_FILE_MIB << 20 {
         return Err(format!("it has more than {MAX_FILE_MIB} MiB"));
     }
-    let decoded = decode(bytes).map_err(|other| format!("it is {}", other.what))?;
+    let decoded = decode(bytes);
     let (mut text, mut start) = (String::new(), None);
     for (number, line) in lines(&decoded.text) {
         let line = trim_invisible(line);

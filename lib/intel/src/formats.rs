@@ -35,6 +35,8 @@ use table::Table;
 
 /// Number of bytes at the beginning by which a format is recognised.
 const MAX_INSPECTED: usize = 64 << 10;
+/// Text that is copied from a web page has these in place of spaces.
+const NO_BREAK_SPACES: [char; 3] = ['\u{a0}', '\u{2007}', '\u{202f}'];
 
 /// The format that a person has named.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,10 +56,13 @@ pub(crate) fn read(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<
 
 fn read_document(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<FeedFormat, UnreadableList> {
     let bytes = archive::unpack(bytes, reader.context.max_bytes.unwrap_or(crate::MAX_FEED_BYTES))?;
-    let mut decoded = decode(&bytes)?;
+    let mut decoded = decode(&bytes);
     // Files that were joined may have all kinds of line ends.
     if decoded.text.contains('\r') {
         decoded.text = decoded.text.replace("\r\n", "\n").replace('\r', "\n").into();
+    }
+    if decoded.text.contains(NO_BREAK_SPACES) {
+        decoded.text = decoded.text.replace(NO_BREAK_SPACES, " ").into();
     }
     // DOS ends a file with this character.
     let text = decoded.text.trim_end_matches('\u{1a}');
@@ -84,13 +89,18 @@ fn read_document(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<Fe
     let is_array = |rest: &str| rest.trim_start().chars().next().is_none_or(|first| "{[\"]/".contains(first));
     let is_json = bare.starts_with('{') || bare == "null" || bare.strip_prefix('[').is_some_and(is_array);
     let is_json = is_json && !text::is_python_list(bare);
+    // A record would lose characters of its reason, or a word that marks it as an exception.
+    let needs_conversion = decoded.has_invalid_bytes && reader.is_strict();
     match named {
-        _ if is_json && decoded.is_guessed && reader.is_strict() => Err(UnreadableList::NotUtf8),
+        _ if is_json && needs_conversion => Err(UnreadableList::NotUtf8),
         Auto | Json if is_json => read_json(reader, text, named),
         Json | JsonLines | Stix | Misp | Otx => json::read(reader, text, named),
         _ if is_json => Err(UnreadableList::OtherFormat(named)),
         _ => {
             let format = read_lines(reader, text, head, named)?;
+            if format == Csv && needs_conversion {
+                return Err(UnreadableList::NotUtf8);
+            }
             let has_address = || text.split('#').flat_map(line::words).any(range::is_source);
             let is_commented = reader.is_strict() && !reader.context.is_list && has_address();
             if is_commented { Err(UnreadableList::OnlyComments) } else { Ok(format) }

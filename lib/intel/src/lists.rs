@@ -8,7 +8,7 @@ pub mod decode;
 pub mod durations;
 pub(crate) mod range;
 
-pub use crate::{formats::Syntax, reader::Purpose};
+pub use crate::{formats::Syntax, reader::Purpose, unreadable::MAX_REJECTED};
 pub use addresses::read;
 
 use crate::UnreadableList;
@@ -16,8 +16,6 @@ use netguard_core::feed::Reading;
 
 /// Maximum number of entries in an input.
 pub const MAX_ENTRIES: usize = 1_000_000;
-/// Maximum number of rejected lines that are kept; further ones are counted.
-pub const MAX_REJECTED: usize = 10_000;
 /// The duration of an entry that another program blocks for ever.
 pub const FOREVER: u64 = u64::MAX;
 /// Maximum number of characters that are shown of a rejected line.

@@ -1,12 +1,13 @@
 //! The limits of a list, and why a document is refused as a whole.
 
-use crate::lists::decode::NotText;
 use netguard_core::feed::FeedFormat;
 
 /// Maximum size of a document, packed and unpacked.
 pub const MAX_FEED_BYTES: usize = 128 << 20;
 /// Maximum number of entries of a feed, with repeated and refused ones.
 pub const MAX_FEED_ENTRIES: usize = 10_000_000;
+/// Maximum number of rejected lines that are kept; further ones are counted.
+pub const MAX_REJECTED: usize = 10_000;
 /// Maximum memory for the entries of all documents of a fetch, as a multiple of the size of one.
 pub(crate) const MEMORY_FACTOR: usize = 4;
 /// Maximum length of a line, or of a value in JSON, in bytes.
@@ -30,8 +31,7 @@ pub enum UnreadableList {
     #[error("the list has more than the limit of {MAX_EXCEPTIONS} exceptions: use a shorter one")]
     TooManyExceptions,
     #[error(
-        "the sets have more than {} elements that cannot be listed: export only the set of addresses",
-        crate::lists::MAX_REJECTED
+        "the sets have more than {MAX_REJECTED} elements that cannot be listed: export only the set of addresses"
     )]
     TooManyOthers,
     #[error(
@@ -51,7 +51,9 @@ pub enum UnreadableList {
         "all addresses of the list are in comments: remove the `#` or `;` before them, or choose another --format"
     )]
     OnlyComments,
-    #[error("the list is JSON, but not UTF-8: save it as UTF-8")]
+    #[error(
+        "the list is not UTF-8: save it as UTF-8, or convert it as with `iconv -f WINDOWS-1252 -t UTF-8`"
+    )]
     NotUtf8,
     #[error(
         "the table has no header: add a first line that names the columns, such as address,duration,reason"
@@ -71,8 +73,8 @@ pub enum UnreadableList {
     TooMuchMemory(usize),
     #[error("the gzip file, ZIP archive or workbook is damaged, cut off or encrypted: download it again")]
     Damaged,
-    #[error(transparent)]
-    NotText(#[from] NotText),
+    #[error("the file is {what}: {how}")]
+    NotText { what: &'static str, how: &'static str },
     #[error("this is a web page or XML, such as a login page, and no list: check the URL and the secret")]
     WebPage,
     #[error("the JSON cannot be read ({0}): check whether it is complete")]

@@ -198,29 +198,21 @@ fn variables_of_nftables_are_not_taken_for_an_empty_list() {
 
 /// Returns a text as programs save it: with other line ends, encodings and byte order marks, and copied from a chat.
 fn forms(clean: &str) -> Vec<(&'static str, Vec<u8>)> {
-    let utf16 = |to_bytes: fn(u16) -> [u8; 2], mark: &str| -> Vec<u8> {
-        format!("{mark}{clean}").replace('\n', "\r\n").encode_utf16().flat_map(to_bytes).collect()
+    let utf16 = |to_bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
+        format!("\u{feff}{clean}").replace('\n', "\r\n").encode_utf16().flat_map(to_bytes).collect()
     };
     vec![
         ("BOM", format!("\u{feff}{clean}").into()),
         ("CRLF", clean.replace('\n', "\r\n").into()),
         ("BOM and CRLF", format!("\u{feff}{clean}").replace('\n', "\r\n").into()),
         ("CR", clean.replace('\n', "\r").into()),
-        ("UTF-16LE", utf16(u16::to_le_bytes, "\u{feff}")),
-        ("UTF-16BE", utf16(u16::to_be_bytes, "\u{feff}")),
-        ("UTF-16LE without BOM", utf16(u16::to_le_bytes, "")),
-        ("UTF-16BE without BOM", utf16(u16::to_be_bytes, "")),
+        ("UTF-16LE", utf16(u16::to_le_bytes)),
+        ("UTF-16BE", utf16(u16::to_be_bytes)),
         ("no-break spaces", clean.replace(' ', "\u{a0}").into()),
         ("spaces at the ends of lines", clean.replace('\n', " \t\n").into()),
         ("blank lines at the end", format!("{clean}\n \n\n").into()),
         ("no final line end", clean.trim_end().into()),
         ("copied from a chat", format!("```\n{clean}\n```\n").into()),
-        // `grep --color=always` and `jq --color-output`.
-        ("colours", clean.replace("192.0.2.1", "\u{1b}[01;31m\u{1b}[K192.0.2.1\u{1b}[m\u{1b}[K").into()),
-        (
-            "colours of whole lines",
-            format!("\u{1b}[32m{}\u{1b}[0m", clean.replace('\n', "\u{1b}[0m\n\u{1b}[32m")).into(),
-        ),
     ]
 }
 

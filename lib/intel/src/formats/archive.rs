@@ -1,12 +1,23 @@
-//! Unpacks gzip and ZIP.
+//! Unpacks gzip and ZIP, and refuses other containers.
 
-use crate::{UnreadableList, lists::decode::NotText};
+use crate::UnreadableList;
 use flate2::read::MultiGzDecoder;
 use std::{
     borrow::Cow,
     io::{Cursor, Read},
 };
 use zip::ZipArchive;
+
+/// The first bytes of containers that are not unpacked, with what they are, and how to make a list of them. The advice names no
+/// command of NetGuard, since the same file may be meant for `import` or for the allowlist.
+const OTHER_CONTAINERS: [(&[u8], &str, &str); 6] = [
+    (b"BZh", "compressed with bzip2", "unpack it with `bunzip2`"),
+    (b"\xfd7zXZ\0", "compressed with xz", "unpack it with `unxz`"),
+    (b"\x28\xb5\x2f\xfd", "compressed with zstd", "unpack it with `unzstd`"),
+    (b"\xd0\xcf\x11\xe0", "a workbook", "save the sheet as CSV"),
+    (b"%PDF", "a PDF document", "get the list as text"),
+    (b"SQLite format 3\0", "a database", "export the list as text"),
+];
 
 /// Returns the one list in an archive, or the bytes themselves.
 pub(super) fn unpack(bytes: &[u8], max_bytes: usize) -> Result<Cow<'_, [u8]>, UnreadableList> {
@@ -27,11 +38,14 @@ pub(super) fn unpack(bytes: &[u8], max_bytes: usize) -> Result<Cow<'_, [u8]>, Un
                     "a workbook, or a ZIP archive of several files",
                     "save the sheet as CSV, or unpack the archive",
                 );
-                return Err(NotText { what, how }.into());
+                return Err(UnreadableList::NotText { what, how });
             };
             read_all(max_bytes, &mut archive.by_index(index).map_err(|_| UnreadableList::Damaged)?)
         }
-        _ => Ok(bytes.into()),
+        _ => match OTHER_CONTAINERS.iter().find(|(magic, ..)| bytes.starts_with(magic)) {
+            Some(&(_, what, how)) => Err(UnreadableList::NotText { what, how }),
+            None => Ok(bytes.into()),
+        },
     }
 }
 
