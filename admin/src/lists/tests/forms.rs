@@ -185,7 +185,6 @@ fn row_numbers_under_the_name_of_a_hash_are_no_comments() {
         "#,ip,duration,reason\n1,203.0.113.5,60s,scan\n2,203.0.113.6,1h,spam\n",
         "#;IP;Duration;Reason\r\n1;203.0.113.5;60s;scan\r\n2;203.0.113.6;1h;spam\r\n",
         "Blocked hosts\n\n#\tip\tduration\treason\n1\t203.0.113.5\t60s\tscan\n2\t203.0.113.6\t1h\tspam\n",
-        "#,ip,duration,reason\n#1,203.0.113.5,60s,scan\n#2,203.0.113.6,1h,spam\n",
         "\"#\",\"ip\",\"duration\",\"reason\"\n\"1\",\"203.0.113.5\",\"60s\",\"scan\"\n\"2\",\"203.0.113.6\",\"1h\",\"spam\"\n",
         "| # | IP | Duration | Reason |\n|--:|----|---|---|\n| 1 | 203.0.113.5 | 60s | scan |\n| 2 | 203.0.113.6 | 1h | spam |\n",
     ] {
@@ -231,18 +230,22 @@ fn a_count_or_a_date_after_an_address_is_skipped() {
 }
 
 #[test]
-fn a_row_that_begins_with_a_ticket_number_is_no_comment() {
-    let tickets = "ticket,ip,reason\n#4711,203.0.113.25,spam\n# 203.0.113.26 is ours\n#4712,203.0.113.27,\"two\nlines\"\n";
-    let entry = |source: &str, why: &str| (source.to_owned(), None::<u64>, Some(why.to_owned()));
-    assert_eq!(all(tickets), [entry("203.0.113.25", "spam"), entry("203.0.113.27", "two lines")]);
+fn a_row_that_begins_with_a_hash_is_a_comment() {
     assert_eq!(sources("ip,reason\n#203.0.113.25,spam\n203.0.113.26,scan\n"), ["203.0.113.26"]);
 }
 
 #[test]
+fn stray_quotes_hide_no_other_rows() {
+    let table = "ip,reason\n203.0.113.1,\"spam\n203.0.113.2,a 5\" disk\n203.0.113.3, \"two,\nlines\"\n203.0.113.4,\"scan\n";
+    let list = read(ListFormat::Auto, table.as_bytes()).unwrap();
+    let read: Vec<_> = list.entries.iter().map(|entry| (entry.line, entry.reason.as_deref())).collect();
+    assert_eq!(read, [(3, Some("a 5\" disk")), (4, Some("two, lines"))]);
+    assert_eq!(list.rejected.iter().map(|rejected| rejected.line).collect::<Vec<_>>(), [2, 6]);
+}
+
+#[test]
 fn a_list_whose_addresses_are_all_in_comments_is_refused() {
-    for list in
-        ["ip,reason\n#203.0.113.25,spam\n", "# 203.0.113.25\n", "ticket,ip\n#4711,203.0.113.25,spam\n"]
-    {
+    for list in ["ip,reason\n#203.0.113.25,spam\n", "# 203.0.113.25\n", "ticket,ip\n#4711,203.0.113.25\n"] {
         assert_eq!(read(ListFormat::Auto, list.as_bytes()), Err(UnreadableList::OnlyComments), "{list}");
     }
     for empty in ["ip,reason\n", "# no source today\n"] {

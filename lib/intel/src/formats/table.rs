@@ -11,12 +11,11 @@ use super::{
 use crate::{
     UnreadableList,
     lists::{
-        cells::{RecordError, cells, multi_line_record},
+        cells::Splitter,
         decode::{lines, trim_invisible},
     },
     reader::{Details, Reader},
     unreadable::{LONG_LINE, MAX_LINE, NO_ADDRESS},
-    value,
 };
 use netguard_core::feed::FeedFormat;
 
@@ -29,24 +28,15 @@ pub(super) struct Table {
     is_zeek: bool,
 }
 
-/// Splits a line. Many feeds do not escape the quotes in their cells.
+/// Splits a line above the rows, or one of the first rows.
 fn split(line: &str, separator: char) -> Vec<String> {
-    cells(line, separator).unwrap_or_else(|_| line.split(separator).map(value::plain).collect())
+    Splitter::new(separator, true).split(line).cells
 }
 
 impl Table {
-    /// Returns whether a line is a comment, and no row whose first cell is empty or a ticket such as `#4711`.
+    /// Returns whether a line is a comment, and no row whose first cell is empty.
     fn is_comment(&self, line: &str) -> bool {
-        let is_ticket = || {
-            let has_all = cells(line, self.separator).map_or(true, |cells| cells.len() == self.roles.len());
-            let name = self.names.first().map(|name| name.to_lowercase()).unwrap_or_default();
-            has_all
-                && (name == "#"
-                    || ["ticket", "case", "issue", "ref", "incident"].iter().any(|it| name.contains(it)))
-        };
-        is_comment(trim_invisible(line))
-            && !(line.starts_with(self.separator) && self.separator != ' ')
-            && !is_ticket()
+        is_comment(trim_invisible(line)) && !(line.starts_with(self.separator) && self.separator != ' ')
     }
 
     pub(super) fn read(&self, reader: &mut Reader, text: &str) -> Result<FeedFormat, UnreadableList> {
@@ -57,6 +47,7 @@ impl Table {
             reader.context.note_column(name);
             return super::text::read_below(reader, text, FeedFormat::Csv, self.header as usize);
         }
+        let mut splitter = Splitter::new(self.separator, !self.is_zeek);
         let mut rest = lines(text);
         while let Some((number, line)) = rest.next() {
             reader.check_limits()?;
@@ -68,20 +59,18 @@ impl Table {
                 reader.unreadable(line, LONG_LINE);
                 continue;
             }
-            let row = cells(line, self.separator).or_else(|error| {
+            let row = splitter.split(line);
+            let cells = row.is_complete.then_some(row.cells).or_else(|| {
                 let mut ahead = rest.clone();
                 let below = ahead.by_ref().map(|(_, line)| line);
-                let continues = error == RecordError::Unclosed && !self.is_zeek;
-                let whole = continues.then(|| multi_line_record(line, below, self.separator)).flatten();
-                whole.inspect(|_| rest = ahead).ok_or(error)
+                splitter.split_lines(line, below).inspect(|_| rest = ahead)
             });
-            match row {
-                Ok(row) if self.separator == ' ' && row.len() != self.roles.len() => {
+            match cells {
+                Some(cells) if self.separator == ' ' && cells.len() != self.roles.len() => {
                     reader.unreadable(line, "other columns than the header: separate them by commas or tabs");
                 }
-                Ok(row) => self.add(reader, line, &row)?,
-                Err(error) if reader.is_strict() => reader.unreadable(line, &error.to_string()),
-                Err(_) => self.add(reader, line, &split(line, self.separator))?,
+                Some(cells) => self.add(reader, line, &cells)?,
+                None => reader.unreadable(line, "a quote is not closed"),
             }
         }
         Ok(if self.is_zeek { FeedFormat::Zeek } else { FeedFormat::Csv })

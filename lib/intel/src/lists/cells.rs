@@ -1,6 +1,7 @@
 //! Splits the records of a table (RFC 4180) into cells.
 
 use crate::unreadable::MAX_LINE;
+use csv_core::{ReadRecordResult, ReaderBuilder};
 
 pub const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// Maximum number of lines in a record, since its quoted cells may contain line ends.
@@ -9,85 +10,79 @@ const MAX_RECORD: usize = 16;
 /// some accept.
 const FORMULA_STARTS: [char; 10] = ['=', '+', '-', '@', '\t', '\r', '＝', '＋', '－', '＠'];
 
-/// The reason why a line is not a valid record.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum RecordError {
-    #[error("a quote in the middle of a cell")]
-    QuoteInsideCell,
-    #[error("text after a closing quote")]
-    TextAfterQuote,
-    #[error("a quote is not closed")]
-    Unclosed,
+/// The cells of a record.
+pub(crate) struct Row {
+    pub(crate) cells: Vec<String>,
+    /// False if the quote of the last cell is not closed.
+    pub(crate) is_complete: bool,
 }
 
-/// Splits a record into its cells.
-pub fn cells(record: &str, separator: char) -> Result<Vec<String>, RecordError> {
-    if separator == ' ' {
-        return Ok(record.split_whitespace().map(str::to_owned).collect());
-    }
-    let mut cells = Vec::new();
-    let mut rest = record;
-    loop {
-        // People often write a space after each separator.
-        let quoted = rest.trim_start_matches(|c: char| c.is_whitespace() && c != separator).strip_prefix('"');
-        let (cell, after) = match quoted {
-            Some(quoted) => quoted_cell(quoted, separator)?,
-            None => {
-                let end = rest.find(separator).unwrap_or(rest.len());
-                let (cell, after) = rest.split_at(end);
-                if cell.contains('"') {
-                    return Err(RecordError::QuoteInsideCell);
-                }
-                (cell.to_owned(), after)
-            }
-        };
-        cells.push(cell);
-        match after.strip_prefix(separator) {
-            Some(more) => rest = more,
-            None if after.is_empty() => return Ok(cells),
-            None => return Err(RecordError::TextAfterQuote),
-        }
-    }
-}
-
-/// Reads a quoted cell, and returns it with the text after its closing quote. A doubled quote stands for one.
-fn quoted_cell(mut rest: &str, separator: char) -> Result<(String, &str), RecordError> {
-    let mut cell = String::new();
-    loop {
-        let (text, after) = rest.split_once('"').ok_or(RecordError::Unclosed)?;
-        cell.push_str(text);
-        match after.strip_prefix('"') {
-            Some(more) => {
-                cell.push('"');
-                rest = more;
-            }
-            None => {
-                return Ok((cell, after.trim_start_matches(|c: char| c.is_whitespace() && c != separator)));
-            }
-        }
-    }
-}
-
-/// Reads a record whose quoted cells continue on the lines below.
-pub fn multi_line_record<'a>(
-    first: &str,
-    below: impl Iterator<Item = &'a str>,
+/// Splits one record at a time. `csv::Reader` has no limit for a record, so one stray quote would take the rest of a list.
+pub(crate) struct Splitter {
     separator: char,
-) -> Option<Vec<String>> {
-    let mut record = first.to_owned();
-    for line in below.take(MAX_RECORD) {
-        record.push('\n');
-        record.push_str(line);
-        if record.len() > MAX_LINE {
-            return None;
+    parser: csv_core::Reader,
+}
+
+impl Splitter {
+    /// `separator` is an ASCII character. A space stands for any run of white space.
+    pub(crate) fn new(separator: char, has_quoting: bool) -> Self {
+        let delimiter = u8::try_from(separator).unwrap_or(b',');
+        Self { separator, parser: ReaderBuilder::new().delimiter(delimiter).quoting(has_quoting).build() }
+    }
+
+    pub(crate) fn split(&mut self, record: &str) -> Row {
+        if self.separator == ' ' {
+            return Row { cells: record.split_whitespace().map(str::to_owned).collect(), is_complete: true };
         }
-        match cells(&record, separator) {
-            Ok(cells) => return Some(cells),
-            Err(RecordError::Unclosed) => {}
-            Err(_) => return None,
+        let input = without_spaces_before_quotes(record, self.separator) + "\n";
+        let mut output = vec![0; input.len()];
+        let mut ends = vec![0; input.len()];
+        self.parser.reset();
+        let (result, _, _, count) = self.parser.read_record(input.as_bytes(), &mut output, &mut ends);
+
+        let mut cells = Vec::with_capacity(count);
+        let mut start = 0;
+        for &end in ends.iter().take(count) {
+            cells.push(String::from_utf8_lossy(output.get(start..end).unwrap_or_default()).into_owned());
+            start = end;
+        }
+        Row { cells, is_complete: result == ReadRecordResult::Record }
+    }
+
+    /// Splits a record whose quoted cells continue on the lines below.
+    pub(crate) fn split_lines<'a>(
+        &mut self,
+        first: &str,
+        below: impl Iterator<Item = &'a str>,
+    ) -> Option<Vec<String>> {
+        let mut record = first.to_owned();
+        for line in below.take(MAX_RECORD) {
+            if record.len() + line.len() >= MAX_LINE {
+                return None;
+            }
+            record.push('\n');
+            record.push_str(line);
+            let Row { cells, is_complete } = self.split(&record);
+            if is_complete {
+                // The parser drops a quote in the middle of a cell. Two stray quotes would thus hide the rows between them.
+                let is_intact = |cell: &String| record.contains(&cell.trim_end().replace('"', "\"\""));
+                return cells.iter().filter(|cell| cell.contains('\n')).all(is_intact).then_some(cells);
+            }
+        }
+        None
+    }
+}
+
+/// Removes the spaces between a separator and an opening quote, which ThreatFox and people write, and RFC 4180 does not allow.
+fn without_spaces_before_quotes(record: &str, separator: char) -> String {
+    let mut pieces: Vec<_> = record.split('"').collect();
+    for unquoted in pieces.iter_mut().step_by(2) {
+        let trimmed = unquoted.trim_end_matches(' ');
+        if trimmed.is_empty() || trimmed.ends_with(separator) {
+            *unquoted = trimmed;
         }
     }
-    None
+    pieces.join("\"")
 }
 
 /// Returns whether a spreadsheet might take a cell for a formula.

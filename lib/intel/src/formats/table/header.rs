@@ -25,7 +25,8 @@ impl Table {
         let (mut headers, mut rows) = (Vec::<(Self, bool)>::new(), 0);
         // Excel reads the separator from such a line.
         let declared = head.trim_start_matches('"').strip_prefix("sep=").and_then(|rest| rest.chars().next());
-        let separators: Vec<_> = [' '].into_iter().chain(SEPARATORS).chain(declared).collect();
+        let separators: Vec<_> =
+            [' '].into_iter().chain(SEPARATORS).chain(declared.filter(char::is_ascii)).collect();
         let head = lines(head).filter(|(_, line)| line.len() <= MAX_LINE && !is_blank(line)).take(MAX_HEAD);
         for (number, line) in head.clone() {
             let is_commented =
