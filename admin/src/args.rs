@@ -576,7 +576,7 @@ pub enum Command {
         /// Format of the list
         #[arg(long, value_enum, default_value = "auto")]
         format: ListFormat,
-        /// The column or field with the entries, by name or number; A,B for several, A..B for ranges [default: recognised]
+        /// The column or field with the entries, by name or number; A,B for several, A..B for ranges, A/B for prefix lengths [default: recognised]
         #[arg(long)]
         column: Option<String>,
         /// Duration for every entry, instead of the list's own; `forever`, -1 and durations beyond the policy's maximum are

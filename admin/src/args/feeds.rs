@@ -78,7 +78,7 @@ pub struct Reading {
     /// text, netset, csv, json, jsonl, iprep, zeek, stix, misp or otx [default: auto]
     #[arg(long)]
     pub format: Option<FeedFormat>,
-    /// The column or field with the entries, by name or number; A,B for several, A..B for ranges. As --path also a JSONPath, or a group of a list such as synthetics.prefixes_ipv4 [default: recognised]
+    /// The column or field with the entries, by name or number; A,B for several, A..B for ranges, A/B for prefix lengths. As --path also a JSONPath, or a group of a list such as synthetics.prefixes_ipv4 [default: recognised]
     #[arg(long, alias = "path")]
     pub column: Option<String>,
     /// Take entries in private and test ranges too

@@ -102,7 +102,7 @@ pub enum AllowlistCommand {
         /// Format of the list
         #[arg(long, value_enum, default_value = "auto", requires = "from")]
         format: ListFormat,
-        /// The column or field with the entries, by name or number; A,B for several, A..B for ranges [default: recognised]
+        /// The column or field with the entries, by name or number; A,B for several, A..B for ranges, A/B for prefix lengths [default: recognised]
         #[arg(long, alias = "path", requires = "from")]
         column: Option<String>,
         /// Reason, for the record

@@ -136,7 +136,7 @@ fn read_lines(
         (Some(table), _) => table.read(reader, text),
         (None, Iprep) if named == Auto && !reader.is_strict() => text::read(reader, text, Iprep),
         (None, _) if named == Zeek => Err(UnreadableList::OtherFormat(named)),
-        (None, format) => match (Table::by_content(head, reader)?, chosen) {
+        (None, format) => match (Table::by_position(head, reader)?, chosen) {
             (Some(table), _) => table.read(reader, text),
             (None, Some(column)) if !text::sample(head).is_empty() => Err(UnreadableList::NoColumn(column)),
             _ if reader.is_strict() && named == Csv => Err(UnreadableList::MissingHeader),

@@ -35,8 +35,8 @@ pub enum UnreadableList {
     )]
     TooManyOthers,
     #[error(
-        "it is not clear which column has the entries ({}): name it with --column, several like --column A,B, or the ends of ranges \
-         like --column A..B", .0.iter().take(4).map(|name| format!("`{name:.40}`")).collect::<Vec<_>>().join(" or ")
+        "it is not clear which column has the entries ({}): name it with --column, several like --column A,B, the ends of ranges \
+         like --column A..B, or addresses and their prefix lengths like --column A/B", .0.iter().take(4).map(|name| format!("`{name:.40}`")).collect::<Vec<_>>().join(" or ")
     )]
     Ambiguous(Vec<String>),
     #[error("the list has no column `{0}`: check --column")]

@@ -191,10 +191,12 @@ impl Role {
             None => !name.is_empty() && simple(choice) == simple(name),
             parsed => parsed == number,
         };
-        match chosen.split_once("..") {
-            Some((first, _)) if is(first) => Some(Self::First),
-            Some((_, last)) if is(last) => Some(Self::Last),
-            None if chosen.split(',').any(is) => Some(Self::Indicator),
+        match (chosen.split_once(".."), chosen.split_once('/')) {
+            (Some((first, _)), _) if is(first) => Some(Self::First),
+            (Some((_, last)), _) if is(last) => Some(Self::Last),
+            (None, Some((address, _))) if is(address) => Some(Self::Indicator),
+            (None, Some((_, length))) if is(length) => Some(Self::Mask),
+            (None, _) if chosen.split(',').any(is) => Some(Self::Indicator),
             _ => known.filter(|role| !role.has_indicators()),
         }
     }

@@ -1,7 +1,7 @@
 //! Reads tables with any separator, and the intelligence files of Zeek.
 
-mod content;
 mod header;
+mod unnamed;
 
 use super::{
     fields::Role,

@@ -42,6 +42,21 @@ fn an_ambiguous_table_is_refused_for_every_purpose_until_its_column_is_named() {
 }
 
 #[test]
+fn a_table_without_known_names_shows_its_candidates_and_is_read_as_chosen() {
+    for (table, candidates, column, entries) in [
+        ("Zeit;Adresse\n10:00;45.1.1.1\n", "(`Adresse`)", "adresse", "45.1.1.1"),
+        ("45.1.1.1\treverse.example\n45.1.1.9\tother.example\n", "(`1` or `2`)", "1", "45.1.1.1 45.1.1.9"),
+        ("2027-01-14,45.1.1.1,https://reference.example/1\n", "(`2` or `3`)", "2", "45.1.1.1"),
+        ("45.1.1.0,45.1.1.63,Hoster\n", "(`1` or `2`)", "1..2", "45.1.1.0/26"),
+        ("45.1.1.0,24\n45.1.3.0,25\n", "(`1` or `1/2`)", "1/2", "45.1.1.0/24 45.1.3.0/25"),
+    ] {
+        assert!(found(table).contains(candidates), "{table}: {}", found(table));
+        let settings = FeedSettings { column: Some(column.into()), ..FeedSettings::default() };
+        assert_eq!(blocked(&set(table, &settings, &Guard::default())), entries, "{table}");
+    }
+}
+
+#[test]
 fn an_import_takes_no_address_that_a_feed_would_leave_out() {
     for (name, _, text) in super::formats::lists() {
         let Ok(feed) = read(text) else { continue };
