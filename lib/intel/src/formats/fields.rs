@@ -84,7 +84,7 @@ const ROLES: &[(Role, &str)] = &[
     (Role::Last, "end last ipend ipto rangeend"),
     (
         Role::Mask,
-        "mask netmask subnetmask prefixlen prefixlength cidrlength masklength maske netzmaske masque",
+        "mask netmask subnetmask prefixlen prefixlength cidrlength masklen masklength maske netzmaske masque",
     ),
     (Role::Type, "type indicatortype ioctype itype observabletype kind"),
     (Role::Confidence, "confidence confidencelevel confidencescore metaconfidence metacifconfidence"),

@@ -1,4 +1,4 @@
-//! Takes the networks of a provider's JSON by their form, whatever their fields are called.
+//! Takes the groups of networks in a provider's JSON that have known names, or that a person has chosen.
 //!
 //! Invariant: only values within an array count, so the client's address in an error message is none.
 
@@ -28,6 +28,8 @@ struct Search<'a, 'r> {
     count: usize,
     /// Whether a record says more than its values show: it has a range in two fields, or is withdrawn.
     needs_names: bool,
+    /// Whether a record has several addresses of one family, such as a network and its first address.
+    has_rivals: bool,
 }
 
 /// Returns false if the document has to be read by the names of its fields instead.
@@ -40,9 +42,10 @@ pub(super) fn read(reader: &mut Reader, text: &str) -> Result<bool, UnreadableLi
     {
         return Err(UnreadableList::UnknownJson);
     }
-    let mut search = Search { reader, groups: BTreeMap::new(), count: 0, needs_names: false };
+    let mut search =
+        Search { reader, groups: BTreeMap::new(), count: 0, needs_names: false, has_rivals: false };
     search.visit(document, "", 0, false)?;
-    let Search { mut groups, needs_names, .. } = search;
+    let Search { mut groups, needs_names, has_rivals, .. } = search;
     let chosen = reader.context.column.clone();
     // A single record is the answer of a server about its client.
     if groups.is_empty()
@@ -55,7 +58,7 @@ pub(super) fn read(reader: &mut Reader, text: &str) -> Result<bool, UnreadableLi
         return Ok(false);
     }
 
-    let all = describe(&groups).join(", ");
+    let all = Vec::from_iter(describe(&groups).iter().filter_map(|it| reader.context.shown(it))).join(", ");
     if let Some(chosen) = chosen {
         let is_in = |path: &str, name: &str| {
             format!(".{path}.").to_lowercase().contains(&format!(".{}.", name.trim().to_lowercase()))
@@ -71,6 +74,8 @@ pub(super) fn read(reader: &mut Reader, text: &str) -> Result<bool, UnreadableLi
     {
         // Some groups are exceptions to the others.
         return Ok(false);
+    } else if has_rivals || !groups.keys().all(|path| is_known(path)) {
+        return Err(UnreadableList::Groups(format!("it is not clear which groups to take of {all}")));
     }
     describe(&groups).iter().for_each(|group| reader.context.note_column(group));
     for network in groups.values().flatten() {
@@ -78,6 +83,13 @@ pub(super) fn read(reader: &mut Reader, text: &str) -> Result<bool, UnreadableLi
         reader.add(network, &Details::default());
     }
     Ok(true)
+}
+
+/// Returns whether a group is the document itself, or its field has a name for entries.
+fn is_known(path: &str) -> bool {
+    let name = path.rsplit('.').next().unwrap_or(path);
+    let has_entries = |role: Role| role.has_indicators() || matches!(role, Role::List | Role::Harmless);
+    path.is_empty() || Role::of(name).is_some_and(has_entries)
 }
 
 /// Names the groups with their sizes. If there are many, only their outermost fields are named.
@@ -127,6 +139,8 @@ impl<'a> Search<'a, '_> {
         }
         if node.is_object() {
             let object = node.object();
+            let ipv6 = networks.iter().filter(|(_, text)| text.contains(':')).count();
+            self.has_rivals |= ipv6 > 1 || networks.len() - ipv6 > 1;
             let has_prefix = networks.iter().any(|(_, text)| text.contains('/'));
             let is_half =
                 |name: &str| matches!(Role::of(name), Some(Role::Last | Role::Mask | Role::Network));

@@ -258,7 +258,9 @@ impl<'a> Record<'a> {
         for &&Field { role, name, text } in &taken {
             reader.context.note_column(name);
             let last = self.fields.iter().find(|field| field.role == Role::Last);
-            match (role, last, self.all(Role::Mask).next()) {
+            // A prefix length is shorter than a netmask, and also works for IPv6.
+            let mask = self.all(Role::Mask).min_by_key(|mask| mask.len());
+            match (role, last, mask) {
                 (Role::First, Some(last), _) => {
                     reader.context.note_column(last.name);
                     reader.add(&format!("{text}-{}", last.text), &details);

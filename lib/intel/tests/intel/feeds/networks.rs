@@ -36,20 +36,21 @@ fn no_guard_of_threat_feeds_cuts_a_list() {
 }
 
 #[test]
-fn the_networks_of_any_json_are_taken_or_selected() {
+fn the_networks_of_json_are_taken_by_known_names_or_selected() {
     let cloud = r#"{"prefixes": [{"ip_prefix": V4, "service": "CDN"}, {"ip_prefix": "3.0.0.0/9", "service": "EC2"}],
         "ipv6_prefixes": [{"ipv6_prefix": V6, "service": "CDN"}]}"#;
     let monitors =
         r#"{"version": 7, "agents": {"v4": ["3.0.0.0/9"]}, "synthetics": {"v4": [V4], "v6": [V6]}}"#;
     let filled = |text: &str| text.replace("V4", r#""45.1.2.0/24""#).replace("V6", r#""2a01:4f8::/32""#);
     for (text, path) in [
-        (r#"{"WEBHOOKS": [V4, V6], "domains": ["a.example"], "you": "45.9.9.9"}"#, ""),
-        (r#"{"ipRanges": [V4], "ipv6Ranges": [V6], "res_message": "OK"}"#, ""),
+        (r#"{"WEBHOOKS": [V4, V6], "domains": ["a.example"], "you": "45.9.9.9"}"#, "webhooks"),
+        (r#"{"ipRanges": [V4], "ipv6Ranges": [V6], "res_message": "OK"}"#, "ipRanges,ipv6Ranges"),
+        (r#"{"addresses": [V4], "ipv6_addresses": [V6]}"#, ""),
+        (r#"{"prefixes": [{"ipv4Prefix": V4}, {"ipv6Prefix": V6}]}"#, ""),
         (
             r#"{"allowlist": {"continent : A": {"city : B": [{"range": V4, "hostname": "a.example"}, {"range": V6}]}}}"#,
             "",
         ),
-        (r#"{"items": [{"network": "45.1.2.0", "mask": "255.255.255.0", "cidr": V4}, {"cidr": V6}]}"#, ""),
         (r#"[{"start": "45.1.2.0", "end": "45.1.2.255"}, {"ip": "2a01:4f8::", "prefix_length": 32}]"#, ""),
         (r#"[{"ip": V4}, {"ip": V6}, {"ip": "45.9.9.9", "active": false}]"#, ""),
         (cloud, "$..[?@.service == 'CDN']"),
@@ -60,12 +61,32 @@ fn the_networks_of_any_json_are_taken_or_selected() {
         assert_eq!(taken(&filled(text), path).as_deref(), Ok("45.1.2.0/24 2a01:4f8::/32"), "{text} {path}");
     }
     let groups = "agents.v4 (1), synthetics.v4 (1), synthetics.v6 (1)";
-    assert_eq!(read(&filled(monitors), "").unwrap().summary.reading.columns.join(", "), groups);
-    for (path, why) in
-        [("synthetic", groups), ("$.none", "selects nothing"), ("$[", "an example"), ("$..*..*", "one `..`")]
-    {
+    assert_eq!(
+        read(&filled(monitors), "agents,synthetics").unwrap().summary.reading.columns.join(", "),
+        groups
+    );
+    for (path, why) in [
+        ("", groups),
+        ("synthetic", groups),
+        ("$.none", "selects nothing"),
+        ("$[", "an example"),
+        ("$..*..*", "one `..`"),
+    ] {
         assert!(taken(&filled(monitors), path).unwrap_err().contains(why), "{path}");
     }
+}
+
+#[test]
+fn a_network_that_a_record_has_in_two_fields_is_taken_once() {
+    let items = r#"{"items": [
+        {"network": "45.1.2.0", "mask": "255.255.255.0", "mask_len": 24, "cidr": "45.1.2.0/24"},
+        {"network": "2a01:4f8::", "mask": "ffff:ffff::", "mask_len": 32, "cidr": "2a01:4f8::/32"}]}"#;
+    assert_eq!(
+        taken(items, "").unwrap_err(),
+        "it is not clear which groups to take of items.cidr (2), items.network (2): choose with --path"
+    );
+    assert_eq!(taken(items, "cidr").as_deref(), Ok("45.1.2.0/24 2a01:4f8::/32"));
+    assert_eq!(super::found(items), "json 45.1.2.0/24 2a01:4f8::/32");
 }
 
 #[test]
