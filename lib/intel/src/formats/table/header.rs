@@ -5,6 +5,7 @@ use crate::{
     Indicator,
     formats::{
         fields::Role,
+        line::words,
         text::{is_blank, is_comment},
     },
     lists::{
@@ -28,6 +29,11 @@ impl Table {
         let separators: Vec<_> =
             [' '].into_iter().chain(SEPARATORS).chain(declared.filter(char::is_ascii)).collect();
         let head = lines(head).filter(|(_, line)| line.len() <= MAX_LINE && !is_blank(line)).take(MAX_HEAD);
+        // Any line has a column with the chosen number, also a row or a title.
+        let is_numbered = chosen.is_some_and(|chosen| !chosen.contains(char::is_alphabetic));
+        let has_value = |line: &str| words(line).any(is_value);
+        let first_row = head.clone().find(|(_, line)| !is_comment(trim_invisible(line)) && has_value(line));
+        let has_separators = first_row.is_some_and(|(_, row)| row.contains(SEPARATORS));
         for (number, line) in head.clone() {
             let is_commented =
                 is_comment(trim_invisible(line)) && headers.iter().all(|(it, _)| it.is_comment(line));
@@ -38,6 +44,10 @@ impl Table {
                 .take(1 + usize::from(is_commented && !line.starts_with("#,") && !line.starts_with("#;")))
             {
                 let tables = separators.iter().filter_map(|one| Self::named(number, names, *one, chosen));
+                let is_title =
+                    |table: &Self| has_separators && (table.roles.len() == 1 || table.separator == ' ');
+                let tables =
+                    tables.filter(|it| !is_numbered || it.is_zeek || !(has_value(line) || is_title(it)));
                 let below = head.clone().filter(|(other, _)| *other > number);
                 let tables =
                     tables.filter(|it| it.is_certain() || below.clone().any(|(_, row)| it.fits(row)));

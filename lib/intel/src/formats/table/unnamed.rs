@@ -22,6 +22,7 @@ struct Sample {
     /// That line, if it has as many cells.
     names: Option<Vec<String>>,
     rows: Vec<Vec<String>>,
+    has_quotes: bool,
 }
 
 impl Table {
@@ -75,7 +76,8 @@ impl Sample {
         let header = lines.get(above.len())?.0 - 1;
         let is_header =
             |names: &Vec<String>| names.len() == width && names.iter().skip(1).any(|it| !it.is_empty());
-        Some(Self { separator, header, names: above.pop().filter(is_header), rows })
+        let has_quotes = lines.iter().any(|(_, line)| line.contains('"'));
+        Some(Self { separator, header, names: above.pop().filter(is_header), rows, has_quotes })
     }
 
     /// Returns `None` unless one of the chosen columns exists.
@@ -117,28 +119,31 @@ impl Sample {
         let Some(&first) = candidates.first() else { return true };
         let is_even = self.rows.len() > 1 && self.rows.iter().all(|row| row.len() == self.width());
         let has_addresses = self.is_mostly(first, range::is_source);
-        let is_one_network = |row: &Vec<String>| match &row[..] {
-            [from, to, length, ..] if range::is_prefix(from, to, length) => true,
-            [_, mask] => range::is_mask(mask.trim()),
-            _ => false,
-        };
-        if self.is_mostly(0, |cell| SINKS.contains(&cell)) || self.rows.iter().all(is_one_network) {
+        let has_address_pairs = has_addresses && self.is_mostly(first + 1, range::is_source);
+        let has_networks = self.rows.iter().all(|row| is_one_network(row));
+        if self.is_mostly(0, |cell| SINKS.contains(&cell)) {
             return true;
         }
         if self.separator == ' ' {
-            let has_pairs = has_addresses && self.is_mostly(first + 1, range::is_source);
-            return !(is_even && has_pairs);
+            return has_networks || !(is_even && has_address_pairs);
         }
-        if self.names.is_some() || first == 0 && self.may_have_lengths() {
+        if self.names.is_some() || self.may_have_lengths() {
             return false;
         }
         // A URL or a comment may contain any separator.
-        let has_urls = !is_even && self.is_mostly(0, |cell| cell.contains("://"));
-        let has_comments = first > 0 && self.is_mostly(0, value::begins_with_indicator);
-        let is_enumeration = !is_even && candidates.len() == self.width();
+        let has_urls = !is_even && !self.has_quotes && self.is_mostly(0, |cell| cell.contains("://"));
+        let has_comments = first > 0 && self.is_mostly(0, value::begins_with_indicator)
+            || self.separator == ';' && !has_address_pairs && self.has_spaces_after_first_cells();
+        let is_ragged = self.rows.iter().any(|row| row.len() > 1 && row.len() != self.width());
+        let is_enumeration = candidates.len() == self.width() && (is_ragged || self.rows.len() == 1);
         // An import refuses such a line if it would lose a duration.
         let has_remarks = candidates == [0] && (is_strict || has_addresses && self.separator != ',');
-        has_urls || has_comments || is_enumeration || has_remarks
+        has_networks || has_urls || has_comments || is_enumeration || has_remarks
+    }
+
+    fn has_spaces_after_first_cells(&self) -> bool {
+        let mut first_cells = self.rows.iter().filter(|row| row.len() > 1).filter_map(|row| row.first());
+        first_cells.all(|cell| cell.ends_with(char::is_whitespace) && value::is_entry(cell))
     }
 
     /// Returns whether the second column may have the prefix lengths of the first: all fit, and some make a whole /24 or more.
@@ -148,5 +153,14 @@ impl Sample {
             && pairs().all(|(address, length)| range::is_length_of(address, length))
             && pairs()
                 .any(|(_, length)| length.trim_start_matches('/').parse::<u8>().is_ok_and(|it| it <= 24))
+    }
+}
+
+/// Returns whether a row is an address with its netmask, or the start, end and prefix length that DShield writes.
+fn is_one_network(row: &[String]) -> bool {
+    match row {
+        [from, to, length, ..] => range::is_prefix(from, to, length),
+        [_, mask] => range::is_mask(mask.trim()),
+        _ => false,
     }
 }

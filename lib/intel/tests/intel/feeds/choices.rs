@@ -48,6 +48,8 @@ fn a_table_without_known_names_shows_its_candidates_and_is_read_as_chosen() {
         ("45.1.1.1\treverse.example\n45.1.1.9\tother.example\n", "(`1` or `2`)", "1", "45.1.1.1 45.1.1.9"),
         ("2027-01-14,45.1.1.1,https://reference.example/1\n", "(`2` or `3`)", "2", "45.1.1.1"),
         ("45.1.1.0,45.1.1.63,Hoster\n", "(`1` or `2`)", "1..2", "45.1.1.0/26"),
+        ("45.1.1.0,45.1.1.3\n45.1.3.0,45.1.3.3\nend\n", "(`1` or `2`)", "1..2", "45.1.1.0/30 45.1.3.0/30"),
+        ("Weekly report\n45.1.1.1;45.9.9.9\n45.1.1.9;45.9.9.9\n", "(`1` or `2`)", "1", "45.1.1.1 45.1.1.9"),
         ("45.1.1.0,24\n45.1.3.0,25\n", "(`1` or `1/2`)", "1/2", "45.1.1.0/24 45.1.3.0/25"),
     ] {
         assert!(found(table).contains(candidates), "{table}: {}", found(table));
