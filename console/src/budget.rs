@@ -3,54 +3,48 @@
 //! Invariant: only tokens that the cluster accepts are counted, so made-up ones take no memory.
 
 use crate::credential::Credential;
+use netguard_core::rate::{Rate, TokenBuckets};
 use std::{
-    collections::HashMap,
     hash::{BuildHasher as _, RandomState},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 use tokio::time::Instant;
 
-/// Requests that each token may make within [`PERIOD`].
-const REQUESTS: u32 = 600;
-const PERIOD: Duration = Duration::from_secs(60);
-/// From this number of tokens on, those that were not used in the last period are forgotten.
-const CLEAN_UP_AT: usize = 1_000;
+/// The requests that each token may make.
+const RATE: Rate = Rate { burst: 600, period: Duration::from_secs(60) };
 
 /// The budgets of all tokens. Clones share them.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Budgets(Arc<Mutex<Spent>>);
-
-#[derive(Debug, Default)]
-struct Spent {
-    /// When a token will have its full budget again, by a keyed hash of the token.
-    full_at: HashMap<u64, Instant>,
+#[derive(Debug, Clone)]
+pub(crate) struct Budgets {
+    /// The key is a keyed hash of the token.
+    buckets: Arc<Mutex<TokenBuckets<u64>>>,
     hasher: RandomState,
+}
+
+impl Default for Budgets {
+    fn default() -> Self {
+        Self { buckets: Arc::new(Mutex::new(TokenBuckets::new(RATE))), hasher: RandomState::new() }
+    }
 }
 
 impl Budgets {
     /// Returns how long a program has to wait before its next request, or `None` if it need not wait.
     pub(crate) fn wait(&self, credential: &Credential) -> Option<Duration> {
-        let spent = self.spent();
-        let full_at = spent.full_at.get(&spent.hasher.hash_one(credential.token()))?;
-        let until_full = full_at.saturating_duration_since(Instant::now());
-        (until_full >= PERIOD).then(|| until_full.saturating_sub(PERIOD) + PERIOD / REQUESTS)
+        let token = self.hasher.hash_one(credential.token());
+        self.buckets().check(&token, Instant::now().into_std()).err()
     }
 
     /// Counts a request as `cost` requests.
     pub(crate) fn spend(&self, credential: &Credential, cost: u32) {
-        let (now, mut spent) = (Instant::now(), self.spent());
-        if spent.full_at.len() >= CLEAN_UP_AT {
-            spent.full_at.retain(|_, full_at| *full_at > now);
-        }
-        let token = spent.hasher.hash_one(credential.token());
-        let full_at = spent.full_at.entry(token).or_insert(now);
-        *full_at = (*full_at).max(now) + cost * (PERIOD / REQUESTS);
+        let token = self.hasher.hash_one(credential.token());
+        let now = Instant::now().into_std();
+        self.buckets().bucket(token, now).spend(cost.into(), now);
     }
 
-    fn spent(&self) -> MutexGuard<'_, Spent> {
+    fn buckets(&self) -> MutexGuard<'_, TokenBuckets<u64>> {
         // No code that holds the lock can panic.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.buckets.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -78,16 +72,5 @@ mod tests {
         assert_eq!(budgets.wait(&busy), None, "one request");
         budgets.spend(&busy, 1);
         assert!(budgets.wait(&busy).is_some());
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn tokens_that_nobody_uses_are_forgotten() {
-        let budgets = Budgets::default();
-        for number in 0..CLEAN_UP_AT {
-            budgets.spend(&program(&format!("token-{number}")), 1);
-        }
-        tokio::time::advance(PERIOD).await;
-        budgets.spend(&program("new"), 1);
-        assert_eq!(budgets.spent().full_at.len(), 1);
     }
 }

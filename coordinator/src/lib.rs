@@ -59,4 +59,3 @@ pub mod single_host;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod thread_priority;
-mod token_bucket;

@@ -309,7 +309,7 @@ impl SignIn {
         self.shared.metrics.count_sign_in(label);
         let Err(error) = result else { return };
         let (name, address) = (to_name(name), caller.client_address);
-        if !matches!(error, SignInError::TooMany { .. }) && self.shared.log.spend(wall_clock::now()) {
+        if !matches!(error, SignInError::TooMany { .. }) && self.shared.log.spend() {
             tracing::warn!(person = name, ?address, console = %caller.spiffe, "refused a sign-in: {error}");
         }
         if *error == SignInError::WrongCode

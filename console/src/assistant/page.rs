@@ -59,7 +59,7 @@ pub(super) async fn answer(
     if let Err(wait) = assistant.budget.take(&visitor.name) {
         metrics.count_question("limited");
         let why = format!(
-            "You have asked {MAX_QUESTIONS} questions within an hour, which is the limit. Ask again in {}.",
+            "You have reached the limit of {MAX_QUESTIONS} questions an hour. Ask again in {}.",
             format_length(wait)
         );
         let mut response = refuse(StatusCode::TOO_MANY_REQUESTS, conversation, &why);

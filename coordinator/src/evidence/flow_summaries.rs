@@ -11,7 +11,10 @@ pub use query::{FlowQuery, FlowQueryResult};
 
 use crate::pipeline_metrics::PipelineMetrics;
 use coarse::CoarseWindows;
-use netguard_core::time::Timestamp;
+use netguard_core::{
+    rate::{Rate, TokenBucket},
+    time::Timestamp,
+};
 use netguard_proto::convert::{FlowEntry, FlowWindow};
 use std::{
     collections::VecDeque,
@@ -134,30 +137,18 @@ impl FlowSummaries {
 /// Limits what one stream may send: a token bucket that fills at one and a half times the sensor's limit, since clocks
 /// differ and windows can arrive a little early.
 #[derive(Debug)]
-pub struct ByteBudget {
-    per_second: f64,
-    left: f64,
-    at: Instant,
-}
+pub struct ByteBudget(TokenBucket);
 
 impl ByteBudget {
     #[must_use]
     pub fn new(bytes_per_second: u32) -> Self {
-        let per_second = f64::from(bytes_per_second) * 1.5;
-        Self { per_second, left: per_second * BURST.as_secs_f64(), at: Instant::now() }
+        let burst = u64::from(bytes_per_second) * BURST.as_secs() * 3 / 2;
+        Self(TokenBucket::full(Rate { burst, period: BURST }, Instant::now().into_std()))
     }
 
     /// Whether `bytes` may be accepted now. If so, they are counted.
     pub fn try_consume(&mut self, bytes: usize) -> bool {
-        let elapsed = self.at.elapsed().as_secs_f64();
-        self.at = Instant::now();
-        self.left = (self.left + elapsed * self.per_second).min(self.per_second * BURST.as_secs_f64());
-        let wanted = f64::from(u32::try_from(bytes).unwrap_or(u32::MAX));
-        let fits = wanted <= self.left;
-        if fits {
-            self.left -= wanted;
-        }
-        fits
+        self.0.try_spend(bytes as u64, Instant::now().into_std()).is_ok()
     }
 }
 

@@ -32,10 +32,10 @@ use crate::{
     },
     pipeline_metrics::PipelineMetrics,
     samples::Samples,
-    token_bucket::{Bucket, Rate},
 };
 use credits::Credits;
 use netguard_cluster::raft::Consensus;
+use netguard_core::rate::{Rate, TokenBucket};
 use netguard_proto::{
     ingest::{CREDITS_HEADER, SensorMessage, SensorService},
     v1,
@@ -44,7 +44,7 @@ use networks::AcceptedNetworks;
 use session::{IngestState, MAX_BYTES};
 use std::{
     sync::{Arc, Mutex},
-    time::Instant,
+    time::{Duration, Instant},
 };
 use throttle::ExcessThrottle;
 use tokio::sync::mpsc;
@@ -55,10 +55,9 @@ use tonic::{Request, Response, Status, Streaming, codegen::BoxStream, metadata::
 /// The most instructions that wait between a session and the transport. A sensor that does not read them has to wait.
 const MAX_QUEUED_INSTRUCTIONS: usize = 64;
 
-/// The share of the history's size that the events of decoys may fill within its time, and at once. The rest keeps
-/// decisions for their whole time.
-const DECOY_SHARE: f64 = 0.24;
-const DECOY_BURST: f64 = 0.01;
+/// The percentage of the history's size that the events of decoys may fill within its time, and one more at once. The
+/// rest keeps decisions for their whole time.
+const DECOY_PERCENT: u32 = 24;
 
 /// `SensorService`, behind the authorisation layer.
 #[derive(Debug, Clone)]
@@ -88,8 +87,8 @@ impl SensorIngest {
         let cluster = consensus.cluster();
         let (networks, pace) = (AcceptedNetworks::new(consensus.clone()), ExcessThrottle::default());
         let history_share = events.history().capacity().map(|(bytes, keep)| {
-            let per_second = bytes as f64 * DECOY_SHARE / keep.as_secs_f64().max(1.0);
-            Mutex::new(Bucket::full(Rate { burst: bytes as f64 * DECOY_BURST, per_second }, Instant::now()))
+            let period = keep.max(Duration::from_secs(1)) / DECOY_PERCENT;
+            Mutex::new(TokenBucket::full(Rate { burst: bytes / 100, period }, Instant::now()))
         });
         let shared = IngestState {
             consensus,

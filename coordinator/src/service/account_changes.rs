@@ -1,43 +1,37 @@
 //! Limits who changes sessions and API tokens, and how often. People may do that for themselves whatever their role.
 
 use super::{Service, error::ServiceError};
-use crate::{
-    caller::Caller,
-    token_bucket::{Bucket, Rate},
+use crate::caller::Caller;
+use netguard_core::{
+    identity::Role,
+    rate::{Rate, TokenBuckets},
 };
-use netguard_core::identity::Role;
 use netguard_ledger::people::{People, SignedIn};
 use std::{
-    collections::HashMap,
     sync::{Mutex, PoisonError},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 /// The changes of a person who is no owner, at once and in a minute. The audit trail has each of them, also if it was refused, and keeps
 /// only the latest: without a limit, a viewer could replace all that others did in a minute.
-const RATE: Rate = Rate { burst: 30.0, per_second: 0.5 };
-
-/// From this number of people on, those with all changes left are removed from the table.
-const CLEAN_UP_AT: usize = 1_024;
+const RATE: Rate = Rate { burst: 30, period: Duration::from_secs(60) };
 
 /// The changes that people have left. There is one entry for each person at most.
-#[derive(Debug, Default)]
-pub(super) struct AccountChanges(Mutex<HashMap<String, Bucket>>);
+#[derive(Debug)]
+pub(super) struct AccountChanges(Mutex<TokenBuckets<String>>);
+
+impl Default for AccountChanges {
+    fn default() -> Self {
+        Self(Mutex::new(TokenBuckets::new(RATE)))
+    }
+}
 
 impl AccountChanges {
     /// Counts a change. Returns whether it is allowed.
     fn count(&self, person: &str, now: Instant) -> bool {
         // No code that holds the lock can panic.
         let mut people = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if people.len() >= CLEAN_UP_AT && !people.contains_key(person) {
-            people.retain(|_, left| !left.is_full(now));
-        }
-        let left = people.entry(person.to_owned()).or_insert_with(|| Bucket::full(RATE, now));
-        let is_allowed = left.has_attempt(now);
-        if is_allowed {
-            left.spend();
-        }
-        is_allowed
+        people.bucket(person.to_owned(), now).try_spend(1, now).is_ok()
     }
 }
 
@@ -74,7 +68,6 @@ fn refuse_weaker_token(people: &People, caller: &SignedIn) -> Result<(), Service
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Duration;
 
     #[test]
     fn nobody_can_fill_the_audit_trail_with_changes_of_an_account() {
@@ -82,15 +75,5 @@ mod tests {
         let count = |person: &str, now| (0..1_000).filter(|_| changes.count(person, now)).count();
         assert_eq!((count("alice", start), count("bob", start)), (30, 30));
         assert_eq!(count("alice", start + Duration::from_secs(20)), 10);
-    }
-
-    #[test]
-    fn people_who_changed_nothing_for_a_minute_are_not_remembered() {
-        let (changes, start) = (AccountChanges::default(), Instant::now());
-        for minute in 0..100 {
-            let now = start + Duration::from_secs(60 * minute);
-            (0..100).for_each(|number| assert!(changes.count(&format!("person-{minute}-{number}"), now)));
-        }
-        assert!(changes.0.lock().unwrap().len() <= CLEAN_UP_AT + 100);
     }
 }

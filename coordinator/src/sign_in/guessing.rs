@@ -2,8 +2,10 @@
 //!
 //! Invariant: a browser that signed in before has a limit of its own, so that guessing by others never locks a person out.
 
-use crate::token_bucket::{Bucket, Rate};
-use netguard_core::net::{Prefix, canonical};
+use netguard_core::{
+    net::{Prefix, canonical},
+    rate::{Rate, TokenBucket},
+};
 use netguard_ledger::people::SecretHash;
 use std::{
     collections::HashMap,
@@ -13,14 +15,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-const MINUTE: f64 = 60.0;
 /// Limit for a name from one source, and for a known browser.
-const ACCOUNT_RATE: Rate = Rate { burst: 5.0, per_second: 5.0 / MINUTE };
+const ACCOUNT_RATE: Rate = Rate { burst: 5, period: Duration::from_secs(60) };
 /// Limit for a name from all sources, and for a source with all names: the people of an office may share one address.
-const WIDE_RATE: Rate = Rate { burst: 60.0, per_second: 60.0 / MINUTE };
+const WIDE_RATE: Rate = Rate { burst: 60, period: Duration::from_secs(60) };
 /// Limit for wrong codes of a person, from all sources together. A guess is right three times in a million, so a day of guessing with the
 /// right password succeeds in 0.4 % of the cases.
-const CODE_RATE: Rate = Rate { burst: 5.0, per_second: 1.0 / MINUTE };
+const CODE_RATE: Rate = Rate { burst: 5, period: Duration::from_secs(300) };
 /// Maximum number of names and sources whose attempts are counted. When it is reached, those with all attempts left are removed. If that
 /// is not enough, unknown browsers have to wait.
 const MAX_BUCKETS: usize = 32_768;
@@ -41,7 +42,7 @@ pub(super) struct Guessing {
 
 #[derive(Debug)]
 struct Buckets<K> {
-    left: HashMap<K, Bucket>,
+    left: HashMap<K, TokenBucket>,
     cleaned_up_at: Option<Instant>,
 }
 
@@ -132,21 +133,19 @@ impl<K: Clone + Eq + Hash> Buckets<K> {
             return Err(Duration::from_secs(60));
         }
         for (key, rate) in limits {
-            let bucket = self.left.entry(key.clone()).or_insert_with(|| Bucket::full(*rate, now));
-            if !bucket.has_attempt(now) {
-                return Err(bucket.wait());
-            }
+            let bucket = self.left.entry(key.clone()).or_insert_with(|| TokenBucket::full(*rate, now));
+            bucket.check(1, now)?;
         }
         for (key, _) in limits {
             if let Some(bucket) = self.left.get_mut(key) {
-                bucket.spend();
+                bucket.spend(1, now);
             }
         }
         Ok(())
     }
 
     fn has_space(&mut self, needed: usize, now: Instant) -> bool {
-        let fits = |left: &HashMap<K, Bucket>| left.len() + needed <= MAX_BUCKETS;
+        let fits = |left: &HashMap<K, TokenBucket>| left.len() + needed <= MAX_BUCKETS;
         let is_recent = |at: Instant| now.saturating_duration_since(at) < CLEAN_UP_INTERVAL;
         if !fits(&self.left) && !self.cleaned_up_at.is_some_and(is_recent) {
             self.cleaned_up_at = Some(now);

@@ -271,7 +271,7 @@ impl OidcProvider {
     }
 
     fn warn(&self, what: &str, error: &anyhow::Error) {
-        if self.log.spend(wall_clock::now()) {
+        if self.log.spend() {
             let error = certificate_problem(error.as_ref()).unwrap_or_else(|| format!("{error:#}"));
             tracing::warn!(issuer = %self.config.issuer, ?error, "{what}");
         }

@@ -2,7 +2,7 @@
 //!
 //! All requests draw on one bucket, and a request of a higher rank may empty it further. So lower ranks are refused first.
 
-use netguard_core::{forward_auth::admit_burst, time::Timestamp};
+use netguard_core::{rate::admit_burst, time::Timestamp};
 use std::time::Duration;
 
 /// A token bucket, see [`admit_burst`].

@@ -9,11 +9,9 @@
 
 mod arena;
 mod forwarded;
-mod rate;
 mod trie;
 
 pub use forwarded::{ClientAddressError, MAX_HOPS, client_address, client_behind, is_trusted};
-pub use rate::{admit, admit_burst};
 
 use crate::{
     decision::{DecisionId, Ports, Target, Verb},

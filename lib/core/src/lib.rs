@@ -20,6 +20,7 @@
 //! * [`alert`]: events → alerts, and which messages about them are due
 //! * [`plan`]: desired and actual firewall state → actions
 //! * [`forward_auth`]: whether a client of a reverse proxy is blocked or throttled
+//! * [`rate`]: rate limits
 //! * [`signature`]: what the packets of a flood have in common
 //! * [`shard`]: which coordinator owns a subject
 
@@ -47,6 +48,7 @@ pub mod net;
 pub mod output;
 pub mod plan;
 pub mod policy;
+pub mod rate;
 pub mod request_id;
 pub mod rollout;
 pub mod rules;

@@ -34,7 +34,6 @@ const COORDINATOR: Layers = &[
         "pipeline_metrics",
         "single_host",
         "thread_priority",
-        "token_bucket",
     ],
 ];
 

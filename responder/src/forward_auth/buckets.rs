@@ -4,7 +4,7 @@
 //! choose to share a bucket with a victim. With more throttled sources than buckets, some share one, and then
 //! share the rate of one source.
 
-use netguard_core::{forward_auth::admit, net::canonical, time::Timestamp};
+use netguard_core::{net::canonical, rate::admit, time::Timestamp};
 use std::{
     fmt,
     hash::{BuildHasher, RandomState},

@@ -197,7 +197,7 @@ async fn admit(shared: &LayerState, call: &IncomingCall) -> Result<Option<Caller
 fn refuse(shared: &LayerState, call: &IncomingCall, denied: &Denied) -> Response<Body> {
     let remote = call.presented.as_ref().map(|(remote, _)| remote.to_string());
     (shared.on_denied)(denied.reason());
-    if shared.log.spend((shared.clock)()) {
+    if shared.log.spend() {
         // The path comes from the caller and may contain control characters, which the debug format escapes.
         tracing::warn!(method = ?call.method, remote, reason = denied.reason(), "refused a call: {denied}");
     }

@@ -3,24 +3,26 @@
 //! Invariant: a source that exceeds its limit is refused while others are still accepted. The same holds for the wider
 //! IPv6 prefixes that one customer or one provider may have, so that none of them can use up the limit of all sources.
 
-use crate::token_bucket::{Bucket, Rate};
-use netguard_core::net::{Prefix, canonical};
+use netguard_core::{
+    net::{Prefix, canonical},
+    rate::{Rate, TokenBucket},
+};
 use std::{
     collections::HashMap,
     net::IpAddr,
     sync::{Mutex, PoisonError},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 /// Default limit of one source. It is enough for a rack of hosts behind one NAT.
-const SOURCE_RATE: Rate = Rate { burst: 40.0, per_second: 2.0 };
+const SOURCE_RATE: Rate = Rate { burst: 40, period: Duration::from_secs(20) };
 /// Limit of all sources together, so that enrolments do not overload the leader: each takes a signature and a Raft
 /// entry.
-const TOTAL_RATE: Rate = Rate { burst: 400.0, per_second: 50.0 };
+const TOTAL_RATE: Rate = Rate { burst: 400, period: Duration::from_secs(8) };
 /// Limits of the prefixes around an IPv6 source, the widest first. A customer may have a whole /48 with 65,536
 /// sources (RFC 6177), and a provider has a /32. They get half and three quarters of the limit of all sources.
 const IPV6_RATES: [(u8, Rate); 2] =
-    [(32, Rate { burst: 300.0, per_second: 37.5 }), (48, Rate { burst: 200.0, per_second: 25.0 })];
+    [(32, Rate { burst: 300, ..TOTAL_RATE }), (48, Rate { burst: 200, ..TOTAL_RATE })];
 /// Largest number of prefixes whose attempts are counted. When it is reached, prefixes that have regained their whole
 /// limit are removed. If that is not enough, the attempt is refused.
 const MAX_BUCKETS: usize = 4_096;
@@ -35,24 +37,20 @@ pub(crate) struct EnrolmentLimits {
 
 #[derive(Debug)]
 struct Buckets {
-    all: Bucket,
-    sources: HashMap<Prefix, Bucket>,
+    all: TokenBucket,
+    sources: HashMap<Prefix, TokenBucket>,
 }
 
 impl EnrolmentLimits {
     pub(crate) fn new(now: Instant) -> Self {
         Self {
             source_rate: SOURCE_RATE,
-            buckets: Mutex::new(Buckets { all: Bucket::full(TOTAL_RATE, now), sources: HashMap::new() }),
+            buckets: Mutex::new(Buckets { all: TokenBucket::full(TOTAL_RATE, now), sources: HashMap::new() }),
         }
     }
 
     pub(crate) fn with_source_burst(self, attempts: u32) -> Self {
-        let burst = f64::from(attempts);
-        Self {
-            source_rate: Rate { burst, per_second: burst * SOURCE_RATE.per_second / SOURCE_RATE.burst },
-            ..self
-        }
+        Self { source_rate: Rate { burst: attempts.into(), ..SOURCE_RATE }, ..self }
     }
 
     fn limits_of(&self, source: IpAddr) -> Vec<(Prefix, Rate)> {
@@ -66,7 +64,7 @@ impl EnrolmentLimits {
         let mut buckets = self.buckets.lock().unwrap_or_else(PoisonError::into_inner);
         buckets.all.refund();
         for (prefix, _) in self.limits_of(source) {
-            buckets.sources.entry(prefix).and_modify(Bucket::refund);
+            buckets.sources.entry(prefix).and_modify(TokenBucket::refund);
         }
     }
 
@@ -84,15 +82,15 @@ impl EnrolmentLimits {
         // The widest prefix is checked first, so that one without attempts left adds no entries for the prefixes within
         // it.
         let has_some = |(prefix, rate): &(Prefix, Rate)| {
-            sources.entry(*prefix).or_insert(Bucket::full(*rate, now)).has_attempt(now)
+            sources.entry(*prefix).or_insert(TokenBucket::full(*rate, now)).check(1, now).is_ok()
         };
-        if !all.has_attempt(now) || !own.iter().all(has_some) {
+        if all.check(1, now).is_err() || !own.iter().all(has_some) {
             return false;
         }
-        all.spend();
+        all.spend(1, now);
         for (prefix, _) in &own {
             if let Some(bucket) = sources.get_mut(prefix) {
-                bucket.spend();
+                bucket.spend(1, now);
             }
         }
         true
@@ -112,7 +110,7 @@ pub(super) fn source_address(source: IpAddr) -> IpAddr {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::{net::Ipv6Addr, time::Duration};
+    use std::net::Ipv6Addr;
 
     #[test]
     fn a_source_over_its_limit_is_refused_while_others_are_accepted() {

@@ -12,6 +12,7 @@ use super::rate::source_address;
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
     net::{Prefix, canonical},
+    rate::{Rate, TokenBucket},
     shard::NodeId,
     trace::TraceParent,
 };
@@ -117,13 +118,14 @@ type Key = (EnrolmentRefusal, Option<Prefix>);
 struct PendingEntries {
     waiting: BTreeMap<Key, RefusedEnrolments>,
     written_at: BTreeMap<Key, Instant>,
-    remaining: u32,
-    refilled_at: Instant,
+    limit: TokenBucket,
 }
 
 impl PendingEntries {
-    const fn new(now: Instant) -> Self {
-        Self { waiting: BTreeMap::new(), written_at: BTreeMap::new(), remaining: MAX_BURST, refilled_at: now }
+    fn new(now: Instant) -> Self {
+        let rate = Rate { burst: MAX_BURST.into(), period: REFILL_INTERVAL * MAX_BURST };
+        let limit = TokenBucket::full(rate, now.into_std());
+        Self { waiting: BTreeMap::new(), written_at: BTreeMap::new(), limit }
     }
 
     fn add(&mut self, note: Note) {
@@ -156,22 +158,14 @@ impl PendingEntries {
     /// Returns the entries that may be written now. If there are more than allowed, the sources of each reason are
     /// combined in one entry.
     fn due(&mut self, now: Instant) -> Vec<RefusedEnrolments> {
-        while self.remaining < MAX_BURST && now.duration_since(self.refilled_at) >= REFILL_INTERVAL {
-            self.refilled_at += REFILL_INTERVAL;
-            self.remaining += 1;
-        }
-        if self.remaining == MAX_BURST {
-            self.refilled_at = now;
-        }
         self.written_at.retain(|_, at| now.duration_since(*at) < ENTRY_INTERVAL);
         let due: BTreeSet<Key> =
             self.waiting.keys().filter(|key| !self.written_at.contains_key(key)).copied().collect();
         let mut entries: Vec<RefusedEnrolments> = Vec::new();
-        let space = usize::try_from(self.remaining).unwrap_or(usize::MAX);
-        let fits = due.len() <= space;
+        let fits = self.limit.check(due.len() as u64, now.into_std()).is_ok();
         for key in due {
             let joins = entries.last().is_some_and(|last| last.why == key.0) && !fits;
-            if !joins && entries.len() >= space {
+            if !joins && self.limit.try_spend(1, now.into_std()).is_err() {
                 break;
             }
             let Some(entry) = self.waiting.remove(&key) else { continue };
@@ -181,7 +175,6 @@ impl PendingEntries {
                 _ => entries.push(entry),
             }
         }
-        self.remaining -= u32::try_from(entries.len()).unwrap_or(self.remaining).min(self.remaining);
         entries
     }
 }

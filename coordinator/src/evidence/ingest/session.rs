@@ -33,7 +33,6 @@ use crate::{
     },
     pipeline_metrics::PipelineMetrics,
     samples::Samples,
-    token_bucket::Bucket,
 };
 use deception::EventLimits;
 use hello::open_session;
@@ -46,6 +45,7 @@ use netguard_cluster::{
 use netguard_core::{
     event::{AgentConnection, AgentEvent},
     identity::Role,
+    rate::TokenBucket,
 };
 use netguard_proto::{
     convert::{ContentReport, LogReport, decoy_report, evidence_totals},
@@ -83,7 +83,7 @@ pub(super) struct IngestState {
     pub(super) capture: Arc<CaptureHub>,
     pub(super) samples: Samples,
     /// The bytes that decoys may still add to the history, if that is on a disk.
-    pub(super) history_share: Option<Mutex<Bucket>>,
+    pub(super) history_share: Option<Mutex<TokenBucket>>,
     pub(super) networks: AcceptedNetworks,
     pub(super) metrics: PipelineMetrics,
     pub(super) credits: Credits,

@@ -1,32 +1,33 @@
 //! Processes what a batch says about decoys and honeytokens.
 
 use super::SensorSession;
-use crate::{
-    evidence::ingest::roles::may_report,
-    token_bucket::{Bucket, Rate},
-};
+use crate::evidence::ingest::roles::may_report;
 use netguard_core::{
     event::Event,
     evidence::{EvidenceRecord, Fact},
     identity::Role,
     net::Prefix,
+    rate::{Rate, TokenBucket},
     subject::Subject,
 };
 use netguard_proto::convert::AgentEvent;
-use std::{sync::PoisonError, time::Instant};
+use std::{
+    sync::PoisonError,
+    time::{Duration, Instant},
+};
 
-const EVENT_RATE: Rate = Rate { burst: 100.0, per_second: 10.0 };
+const EVENT_RATE: Rate = Rate { burst: 100, period: Duration::from_secs(10) };
 
 /// The events that a stream may still cause. Each type has its own limit, so that sessions hide no honeytoken.
 pub(super) struct EventLimits {
-    sessions: Bucket,
-    ports: Bucket,
-    honeytokens: Bucket,
+    sessions: TokenBucket,
+    ports: TokenBucket,
+    honeytokens: TokenBucket,
 }
 
 impl EventLimits {
     pub(super) fn new() -> Self {
-        let full = Bucket::full(EVENT_RATE, Instant::now());
+        let full = TokenBucket::full(EVENT_RATE, Instant::now());
         Self { sessions: full, ports: full, honeytokens: full }
     }
 }
@@ -80,7 +81,8 @@ impl SensorSession {
             AgentEvent::Session(_) => &mut self.event_limits.sessions,
             AgentEvent::Port(_) => &mut self.event_limits.ports,
         };
-        if !limit.has_attempt(Instant::now()) {
+        let now = Instant::now();
+        if limit.check(1, now).is_err() {
             return Err("too_many_events");
         }
         let event = match event {
@@ -90,7 +92,7 @@ impl SensorSession {
             AgentEvent::Session(session) => Event::DecoySession(session),
             AgentEvent::Port(port) => Event::DecoyPort(port),
         };
-        limit.spend();
+        limit.spend(1, now);
         let is_kept = matches!(event, Event::Honeytoken(_)) || self.take_history(encoded.len());
         is_kept.then_some(event).ok_or("history_share_full")
     }
@@ -100,6 +102,6 @@ impl SensorSession {
         let Some(share) = &self.shared.history_share else { return true };
         // Each coordinator also stores the events of the others.
         let bytes = bytes * self.shared.cluster.borrow().live.len().max(1);
-        share.lock().unwrap_or_else(PoisonError::into_inner).try_spend(bytes as f64, Instant::now())
+        share.lock().unwrap_or_else(PoisonError::into_inner).try_spend(bytes as u64, Instant::now()).is_ok()
     }
 }

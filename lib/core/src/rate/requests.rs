@@ -1,5 +1,6 @@
-//! Limits the requests of a throttled source.
+//! Limits the requests of a client whose bucket is stored as one number.
 
+use super::algorithm;
 use crate::time::Timestamp;
 use std::time::Duration;
 
@@ -9,8 +10,7 @@ const MINUTE: u64 = 60_000_000;
 /// them at once if it likes.
 ///
 /// `empty_at` is when the source's bucket is empty again, in microseconds since the epoch, and 0 for a new
-/// source. Returns the next value of it. This is the generic cell rate algorithm (ITU-T I.371, "virtual
-/// scheduling"), a token bucket stored as one number.
+/// source. Returns the next value of it.
 ///
 /// Errors: the time to wait until a request is admitted.
 pub fn admit(empty_at: u64, now: Timestamp, per_minute: u32) -> Result<u64, Duration> {
@@ -26,10 +26,7 @@ pub fn admit_burst(empty_at: u64, now: Timestamp, per_minute: u32, burst: Durati
     let now = now.as_micros();
     // A time more than a minute ahead means that the clock was set back.
     let used = empty_at.saturating_sub(now).min(MINUTE);
-    let limit = crate::time::saturating_micros(burst).saturating_sub(interval);
-    if used > limit {
-        return Err(Duration::from_micros(used - limit));
-    }
+    algorithm::check(Duration::from_micros(used), Duration::from_micros(interval), burst)?;
     Ok(now.saturating_add(used).saturating_add(interval))
 }
 
