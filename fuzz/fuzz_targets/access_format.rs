@@ -10,7 +10,8 @@ use std::fmt::Write as _;
 fuzz_target!(|input: (&str, &[u8])| {
     let (format, text) = input;
     // Formats are part of the settings of a web server, which are searched for logs too.
-    let _ = NamedFiles::parse(format);
+    let _ = NamedFiles::of_nginx(format);
+    let _ = NamedFiles::of_apache(format);
     assert!(netguard_access::nginx::statements(format).count() <= format.len());
     let _ = LogSettings::parse(format);
     if let Ok(format) = AccessFormat::parse(format) {

@@ -53,6 +53,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "netguard-sensor",
         &[
+            "netguard-access",
             "netguard-netlink",
             "netguard-core",
             "netguard-proto",

@@ -202,7 +202,7 @@ impl Discovery {
     fn named_web_logs(&self) -> Vec<(PathBuf, &'static str)> {
         let mut found = Vec::new();
         for (directory, main, program) in WEB_SETTINGS {
-            let mut paths = web_settings::access_logs(&self.root, directory, main);
+            let mut paths = web_settings::access_logs(&self.root, directory, main, program);
             // A file in a closed directory is kept, so that its reader reports the permission.
             paths.retain(|path| path.is_file() || path.try_exists().is_err());
             paths.retain(|path| !is_compressed(path) && !path.ends_with(REPEATED_LOG));

@@ -17,6 +17,17 @@ pub struct Statement {
     pub(super) comment: String,
 }
 
+impl Statement {
+    /// Returns the name and the first argument of a directive that ends with a semicolon.
+    #[must_use]
+    pub fn directive(&self) -> Option<(&str, &str)> {
+        match self.words.as_slice() {
+            [name, value, ..] if self.end == End::Semicolon => Some((name, value)),
+            _ => None,
+        }
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum End {
     Semicolon,

@@ -1,6 +1,7 @@
 //! Finds the access logs that the settings of nginx and Apache name.
 
 use super::pattern::matching_paths;
+use netguard_access::nginx;
 use std::{
     collections::BTreeSet,
     fs::File,
@@ -23,35 +24,44 @@ pub struct NamedFiles {
 }
 
 impl NamedFiles {
-    /// Parses settings of nginx or Apache, whatever their content.
+    /// Parses settings of nginx, whatever their content.
     #[must_use]
-    pub fn parse(settings: &str) -> Self {
-        let settings = settings.replace("${APACHE_LOG_DIR}", "/var/log/apache2");
-        let lines = settings.lines().filter_map(|line| line.split('#').next());
+    pub fn of_nginx(settings: &str) -> Self {
         let mut named = Self::default();
-        for statement in lines.flat_map(|line| line.split(';')) {
-            // A block of nginx may begin or end in front of a directive.
-            let mut words = statement.split_ascii_whitespace().peekable();
-            let mut is_first = true;
-            while let Some(word) = words.next() {
-                let list = match word.to_ascii_lowercase().as_str() {
-                    "access_log" | "customlog" | "transferlog" if is_first => Some(&mut named.access_logs),
-                    "include" | "includeoptional" if is_first => Some(&mut named.includes),
-                    _ => None,
-                };
-                if let (Some(list), Some(path)) = (list, words.peek())
-                    && list.len() < MAX_NAMED
-                {
-                    list.push(with_stars(path.trim_matches(['"', '\''])));
-                }
-                is_first = word.ends_with(['{', '}']);
+        for statement in nginx::statements(settings) {
+            match statement.directive() {
+                Some(("access_log", path)) => add(&mut named.access_logs, path),
+                Some(("include", path)) => add(&mut named.includes, path),
+                _ => {}
+            }
+        }
+        named
+    }
+
+    /// Parses settings of Apache, whatever their content.
+    #[must_use]
+    pub fn of_apache(settings: &str) -> Self {
+        let mut named = Self::default();
+        for line in settings.replace("${APACHE_LOG_DIR}", "/var/log/apache2").lines() {
+            let mut words = line.split_ascii_whitespace().map(|word| word.trim_matches(['"', '\'']));
+            let (Some(name), Some(path)) = (words.next(), words.next()) else { continue };
+            match name.to_ascii_lowercase().as_str() {
+                "customlog" | "transferlog" => add(&mut named.access_logs, path),
+                "include" | "includeoptional" => add(&mut named.includes, path),
+                _ => {}
             }
         }
         named
     }
 }
 
-/// Replaces the variables of nginx in a path, such as `$host`, by `*`.
+fn add(patterns: &mut Vec<String>, path: &str) {
+    if patterns.len() < MAX_NAMED {
+        patterns.push(with_stars(path));
+    }
+}
+
+/// Replaces the variables in a path, such as `$host`, by `*`.
 fn with_stars(path: &str) -> String {
     let is_name = |character: char| character.is_ascii_alphanumeric() || matches!(character, '_' | '{' | '}');
     let mut pieces = path.split('$');
@@ -68,7 +78,8 @@ pub(super) fn read_settings(file: &Path) -> String {
 
 /// Returns the access logs that the file `main` and the files that it includes name by absolute paths. Relative
 /// includes begin in `directory`. `root` stands for `/`.
-pub(super) fn access_logs(root: &Path, directory: &str, main: &str) -> Vec<PathBuf> {
+pub(super) fn access_logs(root: &Path, directory: &str, main: &str, program: &str) -> Vec<PathBuf> {
+    let parse = if program == "nginx" { NamedFiles::of_nginx } else { NamedFiles::of_apache };
     let below_root = |path: &str| root.join(path.trim_start_matches('/'));
     let directory = below_root(directory);
     let (mut waiting, mut read, mut logs) = (vec![directory.join(main)], BTreeSet::new(), Vec::new());
@@ -76,7 +87,7 @@ pub(super) fn access_logs(root: &Path, directory: &str, main: &str) -> Vec<PathB
         if !file.is_file() || !read.insert(file.clone()) {
             continue;
         }
-        let named = NamedFiles::parse(&read_settings(&file));
+        let named = parse(&read_settings(&file));
         for include in &named.includes {
             let pattern =
                 if include.starts_with('/') { below_root(include) } else { directory.join(include) };
@@ -98,13 +109,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn directives_of_both_servers_are_found_and_comments_are_not() {
-        let named = NamedFiles::parse(
-            "http { include sites/*; server { access_log /srv/$host/a.log main; } }\n\
-             # access_log /old.log;\nerror_log /srv/error.log;\nreturn 200 access_log /no;\n\
-             \tCustomLog \"${APACHE_LOG_DIR}/wiki\" combined\nIncludeOptional conf.d/*.conf\n",
+    fn directives_of_nginx_are_found_but_not_in_comments_or_strings() {
+        let named = NamedFiles::of_nginx(
+            "http { include sites/*; server { access_log /srv/${host}/a.log main; } }\n\
+             # access_log /old.log;\nerror_log /srv/error.log;\nreturn 200 'a; access_log /no';\n\
+             access_log\n  \"/srv/my shop/#1.log\";\n",
         );
-        assert_eq!(named.access_logs, ["/srv/*/a.log", "/var/log/apache2/wiki"]);
-        assert_eq!(named.includes, ["sites/*", "conf.d/*.conf"]);
+        assert_eq!(named.access_logs, ["/srv/*/a.log", "/srv/my shop/#1.log"]);
+        assert_eq!(named.includes, ["sites/*"]);
+    }
+
+    #[test]
+    fn directives_of_apache_are_found_but_not_in_comments() {
+        let named = NamedFiles::of_apache(
+            "# CustomLog /old.log\n\tCustomLog \"${APACHE_LOG_DIR}/wiki\" combined\nIncludeOptional conf.d/*.conf\n",
+        );
+        assert_eq!(named.access_logs, ["/var/log/apache2/wiki"]);
+        assert_eq!(named.includes, ["conf.d/*.conf"]);
     }
 }
