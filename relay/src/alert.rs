@@ -24,7 +24,7 @@ mod tests;
 mod text;
 mod unreachable;
 
-pub use channel::{AlertmanagerConfig, EmailConfig, PagerDutyConfig, SlackConfig, TeamsConfig};
+pub use channel::{AlertmanagerConfig, ChatConfig, EmailConfig, PagerDutyConfig};
 pub use config::{ChannelConfig, HeartbeatConfig, Target, validate};
 pub(crate) use heartbeat::reach as reach_heartbeat;
 pub(crate) use reporter::test_report;

@@ -1,6 +1,7 @@
 //! Channels: the services through which people are notified.
 
 mod alertmanager;
+mod chat;
 mod email;
 mod pagerduty;
 mod post;
@@ -9,10 +10,11 @@ mod teams;
 mod webhook;
 
 pub use alertmanager::AlertmanagerConfig;
+pub use chat::ChatConfig;
 pub use email::EmailConfig;
 pub use pagerduty::PagerDutyConfig;
-pub use slack::SlackConfig;
-pub use teams::TeamsConfig;
+pub(super) use slack::SLACK;
+pub(super) use teams::TEAMS;
 
 use super::notice::Notice;
 use crate::output::Outcome;

@@ -1,8 +1,8 @@
 //! The settings `alerts` and `heartbeat` in `relay.yaml`.
 
 use super::{
-    AlertmanagerConfig, EmailConfig, PagerDutyConfig, SlackConfig, TeamsConfig,
-    channel::Channel,
+    AlertmanagerConfig, ChatConfig, EmailConfig, PagerDutyConfig,
+    channel::{Channel, SLACK, TEAMS},
     schedule::{ReportInterval, Schedule},
     template::Template,
     unreachable,
@@ -71,9 +71,9 @@ pub enum Target {
     /// Mail by SMTP.
     Email(EmailConfig),
     /// A Slack channel, through an incoming webhook.
-    Slack(SlackConfig),
+    Slack(ChatConfig),
     /// A channel or chat of Microsoft Teams, through a workflow.
-    Teams(TeamsConfig),
+    Teams(ChatConfig),
     /// PagerDuty, through the Events API v2.
     PagerDuty(PagerDutyConfig),
     /// The Alertmanager of Prometheus.
@@ -112,8 +112,8 @@ impl Target {
     pub(super) fn channel(&self) -> anyhow::Result<Arc<dyn Channel>> {
         let channel: Arc<dyn Channel> = match self {
             Self::Email(config) => Arc::new(config.channel()?),
-            Self::Slack(config) => Arc::new(config.channel()?),
-            Self::Teams(config) => Arc::new(config.channel()?),
+            Self::Slack(config) => Arc::new(config.channel(SLACK)?),
+            Self::Teams(config) => Arc::new(config.channel(TEAMS)?),
             Self::PagerDuty(config) => Arc::new(config.channel()?),
             Self::Alertmanager(config) => Arc::new(config.channel()?),
             Self::Webhook(config) => Arc::new(config.receiver()?),

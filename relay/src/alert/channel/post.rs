@@ -44,22 +44,6 @@ impl Poster {
         Ok(Self { http: HttpClient::new(tls, TIMEOUT)?, address })
     }
 
-    /// Takes the address of a service that accepts messages from everybody who knows this address.
-    ///
-    /// Errors: as for [`Self::new`], and if the address is in the configuration itself, which many people can read.
-    pub(super) fn with_secret_address(
-        what: &str,
-        address: (Option<&str>, Option<&Path>, Option<&str>),
-        tls: &TlsConfig,
-    ) -> anyhow::Result<Self> {
-        // These services require TLS, so an address without it belongs to a proxy or a test, and is no secret.
-        anyhow::ensure!(
-            !address.0.is_some_and(|url| url.starts_with("https:")),
-            "everybody who knows the address of {what} can post there: move it to a file, and name that in `url_file`"
-        );
-        Self::new(what, address, tls)
-    }
-
     /// Errors: the address cannot be read.
     pub(super) fn check(&self) -> anyhow::Result<()> {
         self.address.get().map(drop)

@@ -2,19 +2,13 @@
 //!
 //! Limits: 50 blocks, 3,000 characters in each, 13,000 in all, one message a second.
 
-use super::{
-    Channel, Sent,
-    post::{Poster, Service},
-};
+use super::{chat::ChatService, post::Service};
 use crate::{
     alert::{notice::Notice, text::parts},
     foreign_text::without_markup,
-    tls::TlsConfig,
 };
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Value, json};
-use std::{path::PathBuf, time::Duration};
+use std::time::Duration;
 
 const MAX_TITLE: usize = 150;
 const MAX_SECTION: usize = 3_000;
@@ -30,53 +24,8 @@ const SERVICE: Service = Service {
     },
 };
 
-/// The settings of a Slack channel.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct SlackConfig {
-    /// The address of the incoming webhook. Anyone who knows it can post, so it has to be in `url_file` or `url_env`
-    /// if it begins with `https://`.
-    pub url: Option<String>,
-    /// File with the address.
-    pub url_file: Option<PathBuf>,
-    /// Environment variable with the address.
-    pub url_env: Option<String>,
-    /// Certificates for the connection.
-    pub tls: TlsConfig,
-}
-
-impl SlackConfig {
-    pub(in crate::alert) fn channel(&self) -> anyhow::Result<Slack> {
-        let address = (self.url.as_deref(), self.url_file.as_deref(), self.url_env.as_deref());
-        Ok(Slack(Poster::with_secret_address("a Slack channel", address, &self.tls)?))
-    }
-}
-
-#[derive(Debug)]
-pub(in crate::alert) struct Slack(Poster);
-
-#[tonic::async_trait]
-impl Channel for Slack {
-    fn check(&self) -> anyhow::Result<()> {
-        self.0.check()
-    }
-
-    async fn reach(&self) -> Result<(), String> {
-        self.0.reach(SERVICE).await
-    }
-
-    async fn ping(&self) -> Result<(), String> {
-        self.0.ping().await
-    }
-
-    async fn send(&self, notice: &Notice) -> Sent {
-        self.0.post(SERVICE, "", &message(notice), &[]).await
-    }
-
-    fn pause(&self) -> Duration {
-        Duration::from_secs(1)
-    }
-}
+pub(in crate::alert) const SLACK: ChatService =
+    ChatService { service: SERVICE, channel_name: "a Slack channel", pause: Duration::from_secs(1), message };
 
 fn message(notice: &Notice) -> Value {
     // In plain text, Slack creates no links and mentions. `emoji: false` keeps colons from becoming pictures.

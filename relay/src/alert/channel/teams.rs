@@ -2,19 +2,13 @@
 //!
 //! Limits: 28 KB, four messages a second. The answer 202 means that the workflow has begun.
 
-use super::{
-    Channel, Sent,
-    post::{Poster, Service},
-};
+use super::{chat::ChatService, post::Service};
 use crate::{
     alert::{notice::Notice, text::parts},
     http::is_page,
-    tls::TlsConfig,
 };
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Value, json};
-use std::{path::PathBuf, time::Duration};
+use std::time::Duration;
 
 /// The longest text in characters. Each takes 4 bytes at most, as a character of its own or with its backslash.
 const MAX_TEXT: usize = 5_000;
@@ -29,53 +23,12 @@ const SERVICE: Service = Service {
     },
 };
 
-/// The settings of a channel or chat of Microsoft Teams.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct TeamsConfig {
-    /// The address of the workflow "Post to a channel when a webhook request is received". Anyone who knows it can
-    /// post, so it has to be in `url_file` or `url_env` if it begins with `https://`.
-    pub url: Option<String>,
-    /// File with the address.
-    pub url_file: Option<PathBuf>,
-    /// Environment variable with the address.
-    pub url_env: Option<String>,
-    /// Certificates for the connection.
-    pub tls: TlsConfig,
-}
-
-impl TeamsConfig {
-    pub(in crate::alert) fn channel(&self) -> anyhow::Result<Teams> {
-        let address = (self.url.as_deref(), self.url_file.as_deref(), self.url_env.as_deref());
-        Ok(Teams(Poster::with_secret_address("a Teams channel", address, &self.tls)?))
-    }
-}
-
-#[derive(Debug)]
-pub(in crate::alert) struct Teams(Poster);
-
-#[tonic::async_trait]
-impl Channel for Teams {
-    fn check(&self) -> anyhow::Result<()> {
-        self.0.check()
-    }
-
-    async fn reach(&self) -> Result<(), String> {
-        self.0.reach(SERVICE).await
-    }
-
-    async fn ping(&self) -> Result<(), String> {
-        self.0.ping().await
-    }
-
-    async fn send(&self, notice: &Notice) -> Sent {
-        self.0.post(SERVICE, "", &message(notice), &[]).await
-    }
-
-    fn pause(&self) -> Duration {
-        Duration::from_millis(250)
-    }
-}
+pub(in crate::alert) const TEAMS: ChatService = ChatService {
+    service: SERVICE,
+    channel_name: "a Teams channel",
+    pause: Duration::from_millis(250),
+    message,
+};
 
 fn message(notice: &Notice) -> Value {
     let title = parts(&notice.title, 200, 1).concat();
