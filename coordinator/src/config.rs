@@ -317,7 +317,7 @@ mod tests {
         assert_eq!((full.store, full.never_block.len()), (Some(StoreKind::Redb), 2));
         let events = EventsConfig {
             journald: true,
-            syslog: Some(Syslog::Tcp("[::1]:514".into())),
+            syslog: Some(Syslog::Tcp { host: "[::1]".into(), port: 514 }),
             types: vec!["decision".into()],
             from: EmitFrom::Each,
         };

@@ -20,6 +20,7 @@ use netguard_core::event::LogRecord;
 use netguard_daemon::{
     backoff::Backoff,
     metrics::{DropCounters, Metrics},
+    syslog::SendError,
     ticks::Ticks,
 };
 use position::StoredPosition;
@@ -27,7 +28,7 @@ use prometheus_client::{
     encoding::EncodeLabelSet,
     metrics::{counter::Counter, family::Family, gauge::Gauge},
 };
-use receiver::{Receiver, SendError};
+use receiver::Receiver;
 use std::time::Duration;
 use tokio::{sync::watch, time::timeout};
 use tokio_stream::{Stream, StreamExt as _};
@@ -222,7 +223,7 @@ impl Relay {
                     self.metrics.dropped.count(STAGE, "too_long");
                     return true;
                 }
-                Err(SendError::Unavailable(error)) => {
+                Err(error) => {
                     if self.metrics.unavailable.set(1) == 0 {
                         tracing::warn!(
                             receiver = self.receiver.name(),

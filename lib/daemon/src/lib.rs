@@ -21,6 +21,8 @@ pub mod readiness;
 pub mod self_test;
 pub mod server;
 pub mod service_manager;
+pub mod stream;
+pub mod syslog;
 pub mod telemetry;
 pub mod terminal;
 pub mod ticks;

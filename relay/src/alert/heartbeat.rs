@@ -5,7 +5,7 @@ use crate::{
     conditions::Conditions,
     http::{HttpClient, proxy_for},
     output::reason,
-    stream::Connector,
+    stream::{Connector, outcome_of_error},
 };
 use std::{future::pending, time::Duration};
 use tokio::{
@@ -57,6 +57,6 @@ pub(crate) async fn reach(config: &HeartbeatConfig) -> anyhow::Result<String> {
     }
     let (host, port) = (url.host_str().unwrap_or_default(), url.port_or_known_default().unwrap_or_default());
     let connector = Connector::new(host, port, (url.scheme() == "https").then_some(tls))?;
-    connector.connect().await.map_err(|failure| anyhow::anyhow!(reason(failure)))?;
+    connector.connect().await.map_err(|error| anyhow::anyhow!(reason(outcome_of_error(&error))))?;
     Ok("the server accepts a connection; the address was not called".to_owned())
 }

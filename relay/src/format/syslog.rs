@@ -3,6 +3,7 @@
 use super::{Encode, Unsendable, cef, fields::EventFields};
 use crate::event::RelayEvent;
 use netguard_core::event::{LogRecord, SyslogHeader};
+use netguard_daemon::syslog::append_with_length;
 
 /// The content of a syslog message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,9 +25,7 @@ pub struct SyslogMessage {
 
 impl Encode for SyslogMessage {
     fn encode(&self, event: &RelayEvent, out: &mut Vec<u8>) -> Result<(), Unsendable> {
-        let message = self.text(event)?;
-        out.extend(format!("{} ", message.len()).as_bytes());
-        out.extend(message.as_bytes());
+        append_with_length(&self.text(event)?, out);
         Ok(())
     }
 }

@@ -7,16 +7,14 @@
 use super::{Batch, BatchLimits, Outcome, Output, Sink, endpoint::reason};
 use crate::{
     format::{Encode, SyslogContent, SyslogLine, SyslogMessage},
-    stream::{Connection, Connector, Schemes, closed_because, outcome_of_error},
+    stream::{AWAY_PAUSE, Schemes, connector_for, outcome_of_error},
     tls::TlsConfig,
 };
+use netguard_daemon::syslog::{Destination, SendError, Sender, host_name};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::{collections::VecDeque, fs, io, mem, process, time::Duration};
-use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
-    time::{Instant, sleep, timeout, timeout_at},
-};
+use std::{collections::VecDeque, mem, process, time::Duration};
+use tokio::time::{Instant, sleep, timeout_at};
 
 const SCHEMES: Schemes = &[("tcp", 514, false), ("tls", 6514, true)];
 /// The kernel ends a connection if the server's host does not confirm the data on it for this time.
@@ -26,9 +24,6 @@ const CONFIRMED_WITHIN: Duration = Duration::from_secs(3);
 const CERTAIN_AFTER: Duration = Duration::from_secs(5);
 /// Interval at which a connection with uncertain messages is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// A new connection is used if it is still open after this time. A server that requires another certificate closes
-/// it immediately.
-const SETTLING: Duration = Duration::from_millis(100);
 /// Time limit for the server to accept a batch.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -70,10 +65,10 @@ pub enum SyslogFraming {
 
 impl SyslogConfig {
     fn sink(&self) -> anyhow::Result<Syslog> {
-        let (connector, _) = Connector::from_url(&self.url, SCHEMES, &self.tls)?;
-        let connector = connector.confirmed_within(CONFIRMED_WITHIN);
+        let (connector, _) = connector_for(&self.url, SCHEMES, &self.tls)?;
+        let destination = Destination::Stream(connector.confirmed_within(CONFIRMED_WITHIN));
         let (uncertain, checked_at) = (VecDeque::new(), Instant::now());
-        Ok(Syslog { connector, connection: None, uncertain, loss: None, checked_at })
+        Ok(Syslog { sender: Sender::new(destination, WRITE_TIMEOUT), uncertain, loss: None, checked_at })
     }
 }
 
@@ -87,9 +82,7 @@ impl Output for SyslogConfig {
             SyslogFormat::Rfc5424 => SyslogContent::StructuredData,
             SyslogFormat::Cef => SyslogContent::Cef,
         };
-        // Without a host name, messages have a `-` instead.
-        let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-        let message = SyslogMessage { content, host: host.trim().to_owned(), process: process::id() };
+        let message = SyslogMessage { content, host: host_name(), process: process::id() };
         match self.framing {
             SyslogFraming::Length => Box::new(message),
             SyslogFraming::Line => Box::new(SyslogLine(message)),
@@ -106,8 +99,7 @@ impl Output for SyslogConfig {
 }
 
 struct Syslog {
-    connector: Connector,
-    connection: Option<Box<dyn Connection>>,
+    sender: Sender,
     /// The messages on the connection that may still be lost: the time of each batch, and the number of its events.
     uncertain: VecDeque<(Instant, usize)>,
     /// The reason for which messages were lost, until [`Sink::flush`] has reported it.
@@ -117,57 +109,46 @@ struct Syslog {
 }
 
 impl Syslog {
-    /// Returns the open connection, or a new one.
+    /// Opens a connection, unless the last one is still open.
     ///
     /// Errors: there is none, or messages on the last one are lost.
-    async fn connect(&mut self) -> Result<Box<dyn Connection>, Outcome> {
+    async fn connect(&mut self) -> Result<(), Outcome> {
         if let Some(outcome) = &self.loss {
             return Err(outcome.clone());
         }
-        if let Some(mut connection) = self.connection.take() {
-            match closed_because(connection.as_mut()).await {
-                None => return Ok(connection),
-                Some(outcome) if !self.uncertain.is_empty() => return Err(outcome),
-                Some(_) => {}
-            }
+        if let Err(ended) = self.sender.check_connection()
+            && !self.uncertain.is_empty()
+        {
+            return Err(outcome_of(ended));
         }
-        let mut connection = self.connector.connect().await?;
-        sleep(SETTLING).await;
-        let closed = closed_because(connection.as_mut()).await;
-        closed.map_or(Ok(connection), Err)
+        self.sender.connect().await.map_err(outcome_of)
     }
 
     async fn write(&mut self, messages: &[u8]) -> Result<(), Outcome> {
-        let mut connection = self.connect().await?;
-        let written = timeout(WRITE_TIMEOUT, async {
-            connection.write_all(messages).await?;
-            connection.flush().await
-        });
-        let written = written.await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-        written.map_err(|error| outcome_of_error(&error))?;
-        self.connection = Some(connection);
-        Ok(())
+        self.connect().await?;
+        self.sender.send(messages).await.map_err(outcome_of)
     }
 
-    /// Ends the connection, and waits until the server has done the same, since it has then read all messages. One that
-    /// keeps its side open has them after the usual time.
-    async fn close(&mut self, mut connection: Box<dyn Connection>) -> Result<usize, Outcome> {
-        if let Some(outcome) = closed_because(connection.as_mut()).await {
-            return Err(outcome);
-        }
+    /// Ends the connection, and returns the number of events that this has made certain.
+    async fn close(&mut self) -> Result<usize, Outcome> {
         let last_sent = self.uncertain.back().map_or_else(Instant::now, |(at, _)| *at);
-        let closed = timeout_at(last_sent + CERTAIN_AFTER, async {
-            connection.shutdown().await?;
-            let mut ignored = [0; 1_024];
-            while connection.read(&mut ignored).await? > 0 {}
-            io::Result::Ok(())
-        });
-        match closed.await {
-            // Many servers end TLS without a message about it.
-            Ok(Err(error)) if error.kind() != io::ErrorKind::UnexpectedEof => Err(outcome_of_error(&error)),
-            _ => Ok(mem::take(&mut self.uncertain).into_iter().map(|(_, events)| events).sum()),
+        // A server that keeps its side open has the messages after the usual time.
+        if let Ok(closed) = timeout_at(last_sent + CERTAIN_AFTER, self.sender.close()).await {
+            closed.map_err(outcome_of)?;
         }
+        Ok(mem::take(&mut self.uncertain).into_iter().map(|(_, events)| events).sum())
     }
+}
+
+/// Returns the outcome for the events that were to be sent.
+fn outcome_of(error: SendError) -> Outcome {
+    let why = match error {
+        SendError::Io(error) => return outcome_of_error(&error),
+        SendError::TooLong => return Outcome::TooLarge,
+        SendError::Closed => error.to_string(),
+        SendError::UnexpectedData => format!("{error}: check the `url`"),
+    };
+    Outcome::Retry { after: Some(AWAY_PAUSE), why }
 }
 
 #[tonic::async_trait]
@@ -186,10 +167,10 @@ impl Sink for Syslog {
     }
 
     async fn check(&mut self) -> Result<(), String> {
-        let mut connection = self.connect().await.map_err(reason)?;
+        self.connect().await.map_err(reason)?;
         // With TLS 1.3, a server refuses a client only after the handshake.
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        closed_because(connection.as_mut()).await.map_or(Ok(()), |failure| Err(reason(failure)))
+        sleep(CHECK_INTERVAL).await;
+        self.sender.check_connection().map_err(|ended| reason(outcome_of(ended)))
     }
 
     fn flush_at(&self) -> Option<Instant> {
@@ -202,15 +183,13 @@ impl Sink for Syslog {
         if let Some(outcome) = self.loss.take() {
             return Err(outcome);
         }
-        let is_early = self.flush_at().is_some_and(|due| due > Instant::now());
-        let Some(mut connection) = self.connection.take() else { return Ok(0) };
-        if is_early {
-            return self.close(connection).await;
+        if !self.sender.is_open() {
+            return Ok(0);
         }
-        if let Some(outcome) = closed_because(connection.as_mut()).await {
-            return Err(outcome);
+        self.sender.check_connection().map_err(outcome_of)?;
+        if self.flush_at().is_some_and(|due| due > Instant::now()) {
+            return self.close().await;
         }
-        self.connection = Some(connection);
         self.checked_at = Instant::now();
         let mut certain = 0;
         while let Some((at, events)) = self.uncertain.front()

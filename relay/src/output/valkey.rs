@@ -4,7 +4,7 @@ use super::{Batch, BatchLimits, Outcome, Output, Sink, endpoint::reason, in_orde
 use crate::{
     format::{Encode, SharedValkeyCommand, ValkeyCommand, push_command},
     secret::{CurrentSecret, Secret, SecretSource},
-    stream::{AWAY_PAUSE, Connection, Connector, Schemes, outcome_of_error},
+    stream::{AWAY_PAUSE, Connection, Connector, Schemes, connector_for, outcome_of_error},
     tls::TlsConfig,
 };
 use anyhow::Context as _;
@@ -58,7 +58,7 @@ impl Default for ValkeyConfig {
 
 impl ValkeyConfig {
     fn sink(&self) -> anyhow::Result<Valkey> {
-        let (connector, url) = Connector::from_url(&self.url, SCHEMES, &self.tls)?;
+        let (connector, url) = connector_for(&self.url, SCHEMES, &self.tls)?;
         let database = match url.path().trim_matches('/') {
             "" => 0,
             number => number.parse().context("the path of `url` is the number of a database")?,
@@ -146,7 +146,8 @@ impl Valkey {
     async fn connect(&mut self) -> Result<Stream, Outcome> {
         let password = self.password().map_err(|error| Outcome::Pause(format!("{error:#}")))?;
         let (commands, count) = self.greeting(password.as_ref());
-        let mut stream = BufReader::new(self.connector.connect().await?);
+        let connection = self.connector.connect().await.map_err(|error| outcome_of_error(&error))?;
+        let mut stream = BufReader::new(connection);
         let answers = exchange(&mut stream, &commands, count).await?;
         match answers.into_iter().find(|answer| *answer != Outcome::Delivered) {
             // The error for an unknown command repeats its arguments, such as the password.

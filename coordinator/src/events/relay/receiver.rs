@@ -1,41 +1,26 @@
-//! The sockets to journald and syslog. After an error they are opened again for the next event.
+//! A receiver of events: journald or a syslog server, each with its format.
 
 use super::{journald, settings::Syslog};
 use netguard_core::event::LogRecord;
-use std::{
-    io,
-    path::{Path, PathBuf},
-    time::Duration,
+use netguard_daemon::{
+    stream::Connector,
+    syslog::{Destination, SendError, Sender, append_with_length, host_name},
 };
-use tokio::{
-    io::AsyncWriteExt as _,
-    net::{TcpStream, UdpSocket, UnixDatagram},
-    time::timeout,
-};
+use std::{path::Path, time::Duration};
 
 /// How long to wait for a connection, and for a receiver to accept one event.
 const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The reason why an event was not sent.
 #[derive(Debug)]
-pub(super) enum SendError {
-    /// The event is too long for a datagram and can never be sent.
-    TooLong,
-    /// The receiver is unavailable; a later attempt may succeed.
-    Unavailable(io::Error),
+pub(super) struct Receiver {
+    pub(super) format: Format,
+    pub(super) sender: Sender,
 }
 
 #[derive(Debug)]
-pub(super) enum Receiver {
-    Journald { path: PathBuf, socket: Option<UnixDatagram> },
-    Syslog { to: Syslog, host: String, socket: Option<Socket> },
-}
-
-#[derive(Debug)]
-pub(super) enum Socket {
-    Unix(UnixDatagram),
-    Udp(UdpSocket),
-    Tcp(TcpStream),
+pub(super) enum Format {
+    Journald,
+    Syslog { host: String },
 }
 
 impl Receiver {
@@ -44,109 +29,44 @@ impl Receiver {
     }
 
     pub(super) fn journald_at(path: &Path) -> Self {
-        Self::Journald { path: path.to_owned(), socket: None }
+        let destination = Destination::Unix(path.to_owned());
+        Self { format: Format::Journald, sender: Sender::new(destination, SEND_TIMEOUT) }
     }
 
     pub(super) fn syslog(to: Syslog) -> Self {
-        // If the host name cannot be read, messages have a `-` instead.
-        let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-        Self::Syslog { to, host: host.trim().to_owned(), socket: None }
+        let destination = match to {
+            Syslog::Unix(path) => Destination::Unix(path),
+            Syslog::Udp(address) => Destination::Udp(address),
+            Syslog::Tcp { host, port } => Destination::Stream(Connector::plain(&host, port)),
+        };
+        Self { format: Format::Syslog { host: host_name() }, sender: Sender::new(destination, SEND_TIMEOUT) }
     }
 
     pub(super) const fn name(&self) -> &'static str {
-        match self {
-            Self::Journald { .. } => "journald",
-            Self::Syslog { .. } => "syslog",
+        match self.format {
+            Format::Journald => "journald",
+            Format::Syslog { .. } => "syslog",
         }
-    }
-
-    #[cfg(test)]
-    pub(super) fn is_open(&self) -> bool {
-        matches!(self, Self::Syslog { socket: Some(socket), .. } if socket.is_open())
     }
 
     /// Sends one event.
     pub(super) async fn send(&mut self, record: &LogRecord) -> Result<(), SendError> {
-        let sent = timeout(SEND_TIMEOUT, async {
-            match self {
-                Self::Journald { path, socket } => {
-                    let open = match socket.take() {
-                        Some(open) => open,
-                        None => connect_unix(path)?,
-                    };
-                    open.send(&journald::encode(record)).await?;
-                    *socket = Some(open);
-                }
-                Self::Syslog { to, host, socket } => {
-                    let mut open = match socket.take().filter(Socket::is_open) {
-                        Some(open) => open,
-                        None => Socket::open(to).await?,
-                    };
-                    open.send(record.to_syslog(host, std::process::id()).as_bytes()).await?;
-                    *socket = Some(open);
-                }
-            }
-            Ok(())
-        });
-        match sent.await {
-            Ok(sent) => sent.map_err(|error: io::Error| match error.raw_os_error() {
-                Some(EMSGSIZE) => SendError::TooLong,
-                _ => SendError::Unavailable(error),
-            }),
-            Err(_) => Err(SendError::Unavailable(io::ErrorKind::TimedOut.into())),
+        // The position is already behind the earlier events, so a connection that has ended is only replaced.
+        if let Err(ended) = self.sender.check_connection() {
+            tracing::debug!(receiver = self.name(), %ended, "opening another connection");
         }
-    }
-}
-
-/// "Message too long": the error number on all supported architectures.
-const EMSGSIZE: i32 = 90;
-
-fn connect_unix(path: &Path) -> io::Result<UnixDatagram> {
-    let socket = UnixDatagram::unbound()?;
-    socket.connect(path)?;
-    Ok(socket)
-}
-
-impl Socket {
-    async fn open(to: &Syslog) -> io::Result<Self> {
-        match to {
-            Syslog::Unix(path) => connect_unix(path).map(Self::Unix),
-            Syslog::Udp(address) => {
-                let mut last = io::Error::new(io::ErrorKind::NotFound, format!("{address} has no address"));
-                for address in tokio::net::lookup_host(address).await? {
-                    let any = if address.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" };
-                    let socket = UdpSocket::bind(any).await?;
-                    match socket.connect(address).await {
-                        Ok(()) => return Ok(Self::Udp(socket)),
-                        Err(error) => last = error,
-                    }
-                }
-                Err(last)
-            }
-            Syslog::Tcp(address) => TcpStream::connect(address).await.map(Self::Tcp),
-        }
+        let message = self.encode(record);
+        self.sender.send(&message).await
     }
 
-    /// Whether the connection is still open. A syslog server never sends anything, so a readable socket means that it
-    /// has closed the connection, and a message written then would be lost.
-    fn is_open(&self) -> bool {
-        match self {
-            Self::Unix(_) | Self::Udp(_) => true,
-            Self::Tcp(stream) => {
-                matches!(stream.try_read(&mut [0; 64]), Err(error) if error.kind() == io::ErrorKind::WouldBlock)
-            }
+    fn encode(&self, record: &LogRecord) -> Vec<u8> {
+        let Format::Syslog { host } = &self.format else { return journald::encode(record) };
+        let message = record.to_syslog(host, std::process::id());
+        if !self.sender.is_stream() {
+            return message.into_bytes();
         }
-    }
-
-    async fn send(&mut self, message: &[u8]) -> io::Result<()> {
-        match self {
-            Self::Unix(socket) => socket.send(message).await.map(drop),
-            Self::Udp(socket) => socket.send(message).await.map(drop),
-            Self::Tcp(stream) => {
-                let mut framed = format!("{} ", message.len()).into_bytes();
-                framed.extend(message);
-                stream.write_all(&framed).await
-            }
-        }
+        let mut framed = Vec::new();
+        append_with_length(&message, &mut framed);
+        framed
     }
 }

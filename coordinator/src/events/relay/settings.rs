@@ -38,8 +38,8 @@ pub enum Syslog {
     Unix(PathBuf),
     /// Host and port. Lost datagrams are not detected.
     Udp(String),
-    /// Host and port; messages have a length prefix (RFC 6587, section 3.4.1).
-    Tcp(String),
+    /// Messages have a length prefix (RFC 6587, section 3.4.1).
+    Tcp { host: String, port: u16 },
 }
 
 impl FromStr for Syslog {
@@ -50,20 +50,21 @@ impl FromStr for Syslog {
         let shown = text.rsplit_once('@').map_or_else(|| text.to_owned(), |(_, host)| format!("…@{host}"));
         let bad = || InvalidSyslog(shown.clone());
         let (scheme, address) = text.split_once("://").ok_or_else(bad)?;
-        let has_port = address.rsplit_once(':').is_some_and(|(host, port)| {
-            let bare_v6 = host.contains(':') && !host.starts_with('[');
-            !host.is_empty()
-                && !host.contains('@')
-                && !bare_v6
-                && port.parse::<u16>().is_ok_and(|port| port != 0)
-        });
-        match scheme {
-            "unix" if address.starts_with('/') => Ok(Self::Unix(address.into())),
-            "udp" if has_port => Ok(Self::Udp(address.to_owned())),
-            "tcp" if has_port => Ok(Self::Tcp(address.to_owned())),
+        match (scheme, host_and_port(address)) {
+            ("unix", _) if address.starts_with('/') => Ok(Self::Unix(address.into())),
+            ("udp", Some(_)) => Ok(Self::Udp(address.to_owned())),
+            ("tcp", Some((host, port))) => Ok(Self::Tcp { host: host.to_owned(), port }),
             _ => Err(bad()),
         }
     }
+}
+
+/// Splits `HOST:PORT`. An IPv6 address needs brackets, and keeps them.
+fn host_and_port(address: &str) -> Option<(&str, u16)> {
+    let (host, port) = address.rsplit_once(':')?;
+    let port = port.parse().ok().filter(|port| *port != 0)?;
+    let bare_v6 = host.contains(':') && !host.starts_with('[');
+    (!host.is_empty() && !host.contains('@') && !bare_v6).then_some((host, port))
 }
 
 impl TryFrom<String> for Syslog {
@@ -79,7 +80,7 @@ impl fmt::Display for Syslog {
         match self {
             Self::Unix(path) => write!(f, "unix://{}", path.display()),
             Self::Udp(address) => write!(f, "udp://{address}"),
-            Self::Tcp(address) => write!(f, "tcp://{address}"),
+            Self::Tcp { host, port } => write!(f, "tcp://{host}:{port}"),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{
     ReceiverMetrics, Relay, Syslog, log_record,
-    receiver::{Receiver, SendError},
+    receiver::{Format, Receiver},
 };
 use crate::{
     events::WatchedEvent,
@@ -14,7 +14,7 @@ use netguard_core::{
     location::Location,
     time::Timestamp,
 };
-use netguard_daemon::metrics::DropCounters;
+use netguard_daemon::{metrics::DropCounters, syslog::SendError};
 use netguard_testkit::waiting::eventually;
 use std::{
     path::Path,
@@ -139,7 +139,7 @@ async fn journald_gets_fields_to_search_by() {
 async fn syslog_gets_structured_data() {
     let server = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let to = Syslog::Udp(server.local_addr().unwrap().to_string());
-    let mut receiver = Receiver::Syslog { to, host: "web 1".into(), socket: None };
+    let mut receiver = Receiver { format: Format::Syslog { host: "web 1".into() }, ..Receiver::syslog(to) };
     receiver.send(&log_record(&event("unblock", "192.0.2.7").event)).await.unwrap();
     let mut bytes = vec![0; 65_536];
     let length = timeout(PATIENCE, server.recv(&mut bytes)).await.unwrap().unwrap();
@@ -172,7 +172,7 @@ async fn framed(stream: &mut TcpStream) -> String {
 #[tokio::test]
 async fn events_after_a_restart_of_the_syslog_server_arrive() {
     let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let mut receiver = Receiver::syslog(Syslog::Tcp(server.local_addr().unwrap().to_string()));
+    let mut receiver = Receiver::syslog(format!("tcp://{}", server.local_addr().unwrap()).parse().unwrap());
     for target in ["192.0.2.1", "192.0.2.2"] {
         let record = log_record(&event("unblock", target).event);
         receiver.send(&record).await.unwrap();
@@ -181,7 +181,7 @@ async fn events_after_a_restart_of_the_syslog_server_arrive() {
         drop(stream);
         // Wait until the end of the connection has arrived.
         timeout(PATIENCE, async {
-            while receiver.is_open() {
+            while receiver.sender.check_connection().is_ok() {
                 tokio::task::yield_now().await;
             }
         })

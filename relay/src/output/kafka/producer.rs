@@ -7,7 +7,7 @@ use crate::{
     http::MAX_ANSWER_BYTES,
     output::{Batch, Outcome, Sink, endpoint::reason, in_order},
     secret::CurrentSecret,
-    stream::{AWAY_PAUSE, Connector},
+    stream::{AWAY_PAUSE, Connector, outcome_of_error},
     tls,
 };
 use bytes::Bytes;
@@ -122,7 +122,8 @@ impl Kafka {
     async fn certificate_problem(&self) -> Option<Outcome> {
         let (host, port) = self.config.brokers.first().filter(|_| self.config.encrypt)?.rsplit_once(':')?;
         let connector = Connector::new(host, port.parse().ok()?, Some(self.config.tls.load().ok()?)).ok()?;
-        connector.connect().await.err().filter(|failure| matches!(failure, Outcome::Pause(_)))
+        let error = connector.connect().await.err()?;
+        Some(outcome_of_error(&error)).filter(|failure| matches!(failure, Outcome::Pause(_)))
     }
 
     /// Returns a record in the form that the library requires, or `None` if its topic is not configured.

@@ -94,7 +94,7 @@ impl Proxy {
                     _ => return Ok(()),
                 }
             }
-            Err(failure) => failure,
+            Err(error) => outcome_of_error(&error),
         };
         self.failures.send_replace(Some(failure.map_text(|why| format!("{host}:{port}: {why}"))));
         Ok(())

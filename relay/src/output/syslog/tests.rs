@@ -7,7 +7,11 @@ use crate::{
 };
 use netguard_client::testing::Ca;
 use std::sync::Arc;
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::{
+    io::AsyncReadExt as _,
+    net::{TcpListener, TcpSocket, TcpStream},
+    time::timeout,
+};
 use tokio_rustls::TlsAcceptor;
 
 /// Time limit for each step, far more than it needs on a busy machine.

@@ -41,7 +41,7 @@ pub(super) async fn open(
     patience: Duration,
 ) -> Result<Box<dyn Connection>, Outcome> {
     let failed = |error: io::Error| outcome_of_error(&error);
-    let connection = connector.connect_plain().await?;
+    let connection = connector.connect_plain().await.map_err(failed)?;
     if encryption == Encryption::Always {
         return match connector.encrypt(connection).await {
             Err(error) if is_plain_text(&error) => Err(Outcome::Pause(NO_TLS.to_owned())),
