@@ -91,8 +91,10 @@ pub(crate) mod writer;
 
 use crate::{
     backups::{Backups, Retention},
+    caller::Caller,
     evidence::evidence_pipeline::EvidencePipeline,
     past::Past,
+    redaction::Redaction,
 };
 use account_changes::AccountChanges;
 use error::ServiceError;
@@ -165,6 +167,11 @@ impl Service {
         Self { shared: Arc::new(shared), copy: None }
     }
 
+    /// Returns what a caller may see of secrets.
+    pub(crate) fn redaction(&self, caller: &Caller) -> Redaction {
+        Redaction::new(caller.role(), &self.shared.ring)
+    }
+
     /// Returns the ledger, or the copy of it on which changes are tried.
     fn ledger(&self) -> Arc<Ledger> {
         self.copy.as_ref().map_or_else(|| self.shared.consensus.ledger(), LedgerCopy::ledger)
@@ -183,4 +190,9 @@ impl Service {
         let found = spawn_blocking(move || search(&ledger)).await;
         found.map_err(|error| ServiceError::internal(error.to_string()))
     }
+}
+
+/// Returns a count as messages have it.
+pub(crate) fn to_u32(count: usize) -> u32 {
+    u32::try_from(count).unwrap_or(u32::MAX)
 }

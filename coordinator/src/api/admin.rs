@@ -21,7 +21,6 @@ use crate::{
     redaction::Redaction,
     service::{
         Service,
-        alerts::parse_verdict,
         allowlist::EntryKey,
         blocking::Block,
         decisions::DecisionQuery,
@@ -37,11 +36,7 @@ use crate::{
     sign_in::SignIn,
 };
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
-use netguard_core::{
-    alert::{AlertId, SilenceId},
-    identity::Role,
-    rollout::RolloutId,
-};
+use netguard_core::{identity::Role, rollout::RolloutId};
 use netguard_ledger::{RelayAction, people::TAXII_ROLE};
 use netguard_proto::{LOCAL_READ_METADATA, STALE_METADATA, v1::*};
 use requests::{split, split_upload};
@@ -119,6 +114,19 @@ fn written<T>(result: Result<impl Into<T>, ServiceError>) -> RpcResult<T> {
 /// Defines the handler of a change that needs no conversion. It calls the method of [`Service`] with the same name, with
 /// the caller and either the listed fields or the whole request.
 macro_rules! forward {
+    (read $name:ident($request:ident) -> $response:ty) => {
+        async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
+            let caller = Caller::of(&request)?;
+            let freshness = self.freshness(&request).await;
+            read(freshness, self.service.$name(&caller, request.into_inner()).await?)
+        }
+    };
+    (change $name:ident($request:ident) -> $response:ty) => {
+        async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
+            let (by, request) = split(request)?;
+            written(self.service.$name(by, request).await)
+        }
+    };
     ($name:ident($request:ident { $($field:ident),* }) -> $response:ty) => {
         async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
             let (by, $request { $($field),* }) = split(request)?;
@@ -148,9 +156,6 @@ impl admin_service_server::AdminService for Admin {
     forward!(expect_peer(ExpectPeerRequest) -> WriteResponse);
     forward!(remove_bouncer(RemoveBouncerRequest { name }) -> WriteResponse);
     forward!(prune_agents(PruneAgentsRequest { dry_run }) -> PruneAgentsResponse);
-    forward!(set_channel(SetChannelRequest) -> WriteResponse);
-    forward!(remove_channel(RemoveChannelRequest { name }) -> WriteResponse);
-    forward!(test_channel(TestChannelRequest { name }) -> WriteResponse);
     forward!(promote_content(ChangeContentRequest { name, reason }) -> WriteResponse);
     forward!(roll_back_content(ChangeContentRequest { name, reason }) -> WriteResponse);
     forward!(set_feed(SetFeedRequest) -> WriteResponse);
@@ -161,6 +166,16 @@ impl admin_service_server::AdminService for Admin {
     forward!(import_quality(ImportQualityRequest { figures }) -> WriteResponse);
     forward!(set_capture(SetCaptureRequest) -> WriteResponse);
     forward!(create_honeytoken(CreateHoneytokenRequest) -> CreateHoneytokenResponse);
+    forward!(read list_alerts(ListAlertsRequest) -> ListAlertsResponse);
+    forward!(change acknowledge_alert(AcknowledgeAlertRequest) -> WriteResponse);
+    forward!(change resolve_alert(ResolveAlertRequest) -> WriteResponse);
+    forward!(change silence_alerts(SilenceAlertsRequest) -> WriteResponse);
+    forward!(read list_silences(ListSilencesRequest) -> ListSilencesResponse);
+    forward!(change end_silence(EndSilenceRequest) -> WriteResponse);
+    forward!(read list_channels(ListChannelsRequest) -> ListChannelsResponse);
+    forward!(change set_channel(SetChannelRequest) -> WriteResponse);
+    forward!(change remove_channel(RemoveChannelRequest) -> WriteResponse);
+    forward!(change test_channel(TestChannelRequest) -> WriteResponse);
 
     async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
         let freshness = self.freshness(&request).await;
@@ -473,51 +488,6 @@ impl admin_service_server::AdminService for Admin {
         let networks = networks.iter().map(|network| text::parse_prefix(network));
         let networks = networks.collect::<Result<_, _>>()?;
         written(self.service.accept_networks(by, requests::sensor_id(id)?, networks).await)
-    }
-
-    async fn list_alerts(&self, request: Request<ListAlertsRequest>) -> RpcResult<ListAlertsResponse> {
-        let freshness = self.freshness(&request).await;
-        let redaction = self.redaction(&request);
-        let ListAlertsRequest { id, with_ended, limit } = request.into_inner();
-        let mut listed = match id {
-            0 => self.service.alerts(with_ended, limit).into(),
-            id => ListAlertsResponse { alerts: vec![self.service.alert(AlertId(id))?.into()], count: 1 },
-        };
-        listed.alerts.iter_mut().for_each(|alert| redaction.alert(alert));
-        read(freshness, listed)
-    }
-
-    async fn acknowledge_alert(&self, request: Request<AcknowledgeAlertRequest>) -> RpcResult<WriteResponse> {
-        let (by, AcknowledgeAlertRequest { id, for_seconds }) = split(request)?;
-        let for_seconds = requests::seconds(for_seconds);
-        written(self.service.acknowledge_alert(by, AlertId(id), for_seconds).await)
-    }
-
-    async fn resolve_alert(&self, request: Request<ResolveAlertRequest>) -> RpcResult<WriteResponse> {
-        let (by, ResolveAlertRequest { id, verdict, technique }) = split(request)?;
-        written(self.service.resolve_alert(by, AlertId(id), parse_verdict(&verdict)?, &technique).await)
-    }
-
-    async fn silence_alerts(&self, request: Request<SilenceAlertsRequest>) -> RpcResult<WriteResponse> {
-        let (by, SilenceAlertsRequest { kind, source, host, for_seconds, reason }) = split(request)?;
-        let matches = requests::silence_match(kind, &source, host)?;
-        written(self.service.silence_alerts(by, matches, for_seconds, reason).await)
-    }
-
-    async fn list_silences(&self, request: Request<ListSilencesRequest>) -> RpcResult<ListSilencesResponse> {
-        let freshness = self.freshness(&request).await;
-        let silences = self.service.silences().iter().map(Into::into).collect();
-        read(freshness, ListSilencesResponse { silences })
-    }
-
-    async fn end_silence(&self, request: Request<EndSilenceRequest>) -> RpcResult<WriteResponse> {
-        let (by, EndSilenceRequest { id }) = split(request)?;
-        written(self.service.end_silence(by, SilenceId(id)).await)
-    }
-
-    async fn list_channels(&self, request: Request<ListChannelsRequest>) -> RpcResult<ListChannelsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.channels())
     }
 
     async fn add_content(&self, request: Request<Streaming<AddContentRequest>>) -> RpcResult<WriteResponse> {

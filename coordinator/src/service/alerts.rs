@@ -4,65 +4,55 @@ use super::{
     Service,
     decisions::page_size,
     error::ServiceError,
-    text::{format_duration, format_time},
+    text::{format_duration, format_time, given, parse_prefix},
+    to_u32,
     writer::{ChangeContext, Written},
 };
-use crate::single_host;
+use crate::{caller::Caller, single_host};
 use netguard_cluster::wall_clock;
 use netguard_core::{
-    alert::{Alert, AlertId, AlertSent, Concern, Silence, SilenceId, SilenceMatch, Verdict, is_known_kind},
+    alert::{Alert, AlertId, Concern, SilenceId, SilenceMatch, Verdict, is_known_kind},
     time::Timestamp,
 };
 use netguard_ledger::{AlertCommand, Command, Ledger, Outcome};
-use netguard_proto::convert;
+use netguard_proto::{
+    convert::{self, write_alert_sent},
+    v1,
+};
 use std::{cmp::Reverse, time::Duration};
 
 /// Number of alerts that are listed by default, and at most, so that they fit into a message.
 const DEFAULT_LIMIT: usize = 100;
 const MAX_LIMIT: usize = 2_000;
 
-/// An alert with its state, which depends on the time.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ListedAlert {
-    pub(crate) alert: Alert,
-    pub(crate) state: &'static str,
-    pub(crate) silenced_by: Option<SilenceId>,
-    /// The messages that each channel received, if only this alert was requested.
-    pub(crate) sent: Vec<(String, AlertSent)>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct AlertList {
-    /// The most severe first, then the newest.
-    pub(crate) alerts: Vec<ListedAlert>,
-    /// The number of those that match.
-    pub(crate) count: usize,
-}
-
 impl Service {
-    /// Lists open alerts; with `with_ended` also the others. A `limit` of 0 means the default.
-    pub(crate) fn alerts(&self, with_ended: bool, limit: u32) -> AlertList {
-        list(&self.ledger(), with_ended, limit, wall_clock::now())
+    /// Lists open alerts, all alerts, or one with the channels that got it.
+    pub(crate) async fn list_alerts(
+        &self,
+        caller: &Caller,
+        request: v1::ListAlertsRequest,
+    ) -> Result<v1::ListAlertsResponse, ServiceError> {
+        let v1::ListAlertsRequest { id, with_ended, limit } = request;
+        let (ledger, now) = (self.ledger(), wall_clock::now());
+        let mut found = match id {
+            0 => list(&ledger, with_ended, limit, now),
+            id => {
+                v1::ListAlertsResponse { alerts: vec![with_messages(&ledger, AlertId(id), now)?], count: 1 }
+            }
+        };
+        let redaction = self.redaction(caller);
+        found.alerts.iter_mut().for_each(|alert| redaction.alert(alert));
+        Ok(found)
     }
 
-    /// Returns one alert with the channels that got it.
-    pub(crate) fn alert(&self, id: AlertId) -> Result<ListedAlert, ServiceError> {
-        let ledger = self.ledger();
-        let alert = ledger.alerts().get(id).ok_or_else(|| {
-            ServiceError::not_found(format!("there is no alert {id}: see `netguard-admin alerts list --all`"))
-        })?;
-        let sent = ledger.sent_messages().channels_of(id);
-        let sent = sent.map(|(channel, sent)| (channel.to_owned(), *sent)).collect();
-        Ok(ListedAlert { sent, ..listed(&ledger, alert, wall_clock::now()) })
-    }
-
-    /// Records that a person handles an alert. `for_seconds` is missing if that lasts until the alert ends.
+    /// Records that a person handles an alert.
     pub(crate) async fn acknowledge_alert(
         &self,
         by: ChangeContext,
-        id: AlertId,
-        for_seconds: Option<u64>,
+        request: v1::AcknowledgeAlertRequest,
     ) -> Result<Written, ServiceError> {
+        let id = AlertId(request.id);
+        let for_seconds = Some(request.for_seconds).filter(|seconds| *seconds > 0);
         let command = Command::Alert(AlertCommand::Acknowledge { id, for_seconds });
         let until = match for_seconds {
             Some(seconds) => format!("for {}", format_duration(Duration::from_secs(seconds))),
@@ -79,11 +69,10 @@ impl Service {
     pub(crate) async fn resolve_alert(
         &self,
         by: ChangeContext,
-        id: AlertId,
-        verdict: Verdict,
-        technique: &str,
+        request: v1::ResolveAlertRequest,
     ) -> Result<Written, ServiceError> {
-        let command = self.resolution(id, verdict, technique)?;
+        let (id, verdict) = (AlertId(request.id), parse_verdict(&request.verdict)?);
+        let command = self.resolution(id, verdict, &request.technique)?;
         let before = self.ledger();
         let describe = |_: &Outcome| {
             format!(
@@ -98,13 +87,15 @@ impl Service {
     pub(crate) async fn silence_alerts(
         &self,
         by: ChangeContext,
-        matches: SilenceMatch,
-        for_seconds: u64,
-        reason: String,
+        request: v1::SilenceAlertsRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::SilenceAlertsRequest { kind, source, host, for_seconds, reason } = request;
+        let matches = SilenceMatch {
+            kind: given(kind),
+            source: given(source).map(|source| parse_prefix(&source)).transpose()?,
+            host: given(host).map(|host| single_host::resolve(&self.ledger(), host)),
+        };
         let reason = convert::text("reason", reason)?;
-        let host = matches.host.map(|host| single_host::resolve(&self.ledger(), host));
-        let matches = SilenceMatch { host, ..matches };
         let (selected, warnings) = (matches.to_string(), unknown_names(&self.ledger(), &matches));
         let command = Command::Alert(AlertCommand::Silence { matches, for_seconds, reason });
         let until = wall_clock::now().saturating_add(Duration::from_secs(for_seconds));
@@ -121,15 +112,21 @@ impl Service {
     }
 
     /// Returns the silences that are not over, oldest first.
-    pub(crate) fn silences(&self) -> Vec<Silence> {
-        self.ledger().silences().current(wall_clock::now()).cloned().collect()
+    pub(crate) async fn list_silences(
+        &self,
+        _: &Caller,
+        _: v1::ListSilencesRequest,
+    ) -> Result<v1::ListSilencesResponse, ServiceError> {
+        let silences = self.ledger().silences().current(wall_clock::now()).map(Into::into).collect();
+        Ok(v1::ListSilencesResponse { silences })
     }
 
     pub(crate) async fn end_silence(
         &self,
         by: ChangeContext,
-        id: SilenceId,
+        request: v1::EndSilenceRequest,
     ) -> Result<Written, ServiceError> {
+        let id = SilenceId(request.id);
         let command = Command::Alert(AlertCommand::Unsilence { id });
         let describe = |_: &Outcome| {
             format!(
@@ -163,26 +160,38 @@ fn unknown_names(ledger: &Ledger, matches: &SilenceMatch) -> String {
 }
 
 /// Returns the most severe alerts, and of the same severity the newest.
-fn list(ledger: &Ledger, with_ended: bool, limit: u32, now: Timestamp) -> AlertList {
+fn list(ledger: &Ledger, with_ended: bool, limit: u32, now: Timestamp) -> v1::ListAlertsResponse {
     let is_listed = |alert: &&Alert| with_ended || alert.is_open(now);
     let mut found: Vec<&Alert> = ledger.alerts().iter().filter(is_listed).collect();
     found.sort_by_key(|alert| Reverse((alert.is_open(now), alert.severity, alert.last_at, alert.id)));
-    let count = found.len();
+    let count = to_u32(found.len());
     found.truncate(page_size(limit, DEFAULT_LIMIT, MAX_LIMIT));
-    AlertList { alerts: found.into_iter().map(|alert| listed(ledger, alert, now)).collect(), count }
-}
-
-fn listed(ledger: &Ledger, alert: &Alert, now: Timestamp) -> ListedAlert {
-    ListedAlert {
-        state: alert.state_name(now),
-        silenced_by: ledger.silences().hiding(alert, now).map(|silence| silence.id),
-        sent: Vec::new(),
-        alert: alert.clone(),
+    v1::ListAlertsResponse {
+        alerts: found.into_iter().map(|alert| listed(ledger, alert, now)).collect(),
+        count,
     }
 }
 
+fn listed(ledger: &Ledger, alert: &Alert, now: Timestamp) -> v1::Alert {
+    v1::Alert {
+        state: alert.state_name(now).to_owned(),
+        silenced_by: ledger.silences().hiding(alert, now).map_or(0, |silence| silence.id.0),
+        ..alert.into()
+    }
+}
+
+/// Returns one alert with the messages that each channel received.
+fn with_messages(ledger: &Ledger, id: AlertId, now: Timestamp) -> Result<v1::Alert, ServiceError> {
+    let alert = ledger.alerts().get(id).ok_or_else(|| {
+        ServiceError::not_found(format!("there is no alert {id}: see `netguard-admin alerts list --all`"))
+    })?;
+    let sent =
+        ledger.sent_messages().channels_of(id).map(|(channel, sent)| write_alert_sent(id, channel, sent));
+    Ok(v1::Alert { sent: sent.collect(), ..listed(ledger, alert, now) })
+}
+
 /// Parses the verdict about an alert.
-pub(crate) fn parse_verdict(text: &str) -> Result<Verdict, ServiceError> {
+fn parse_verdict(text: &str) -> Result<Verdict, ServiceError> {
     text.parse::<Verdict>()
         .map_err(|error| ServiceError::invalid(format!("`{}`: {error}", super::text::escape_input(text))))
 }
@@ -253,8 +262,7 @@ mod tests {
         ]);
         let kinds = |with_ended, limit| {
             let listed = list(&ledger, with_ended, limit, Timestamp::from_secs(3_000));
-            let kinds: Vec<_> =
-                listed.alerts.iter().map(|it| format!("{} {}", it.alert.kind, it.state)).collect();
+            let kinds: Vec<_> = listed.alerts.iter().map(|it| format!("{} {}", it.kind, it.state)).collect();
             (kinds.join(", "), listed.count)
         };
         assert_eq!(kinds(false, 0), ("d open, c open, a open".to_owned(), 3));

@@ -6,11 +6,11 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use crate::single_host;
+use crate::{caller::Caller, single_host};
 use netguard_cluster::wall_clock::now;
 use netguard_core::alert::AddedChannel;
 use netguard_ledger::{Command, Outcome, RelayAction};
-use netguard_proto::v1::{self, FleetChannels, ListChannelsResponse, SetChannelRequest};
+use netguard_proto::v1::{self, FleetChannels, SetChannelRequest};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -19,7 +19,11 @@ const LEASE_WITHIN: Duration = Duration::from_secs(9);
 
 impl Service {
     /// Returns the channels of the relay that sends, or that sent last, and the added ones.
-    pub(crate) fn channels(&self) -> ListChannelsResponse {
+    pub(crate) async fn list_channels(
+        &self,
+        _: &Caller,
+        _: v1::ListChannelsRequest,
+    ) -> Result<v1::ListChannelsResponse, ServiceError> {
         let ledger = self.ledger();
         let added = ledger.added_channels().map(|channel| v1::AddedChannel {
             name: channel.settings.name.clone(),
@@ -28,7 +32,7 @@ impl Service {
         });
         // A single host keeps the routes of its earlier settings.
         let routes = ledger.alert_routes().iter().filter(|_| self.may_have_relay());
-        ListChannelsResponse { channels: routes.map(Into::into).collect(), added: added.collect() }
+        Ok(v1::ListChannelsResponse { channels: routes.map(Into::into).collect(), added: added.collect() })
     }
 
     /// Returns the added channels with their credentials, for a relay.
@@ -66,9 +70,9 @@ impl Service {
     pub(crate) async fn remove_channel(
         &self,
         by: ChangeContext,
-        name: String,
+        request: v1::RemoveChannelRequest,
     ) -> Result<Written, ServiceError> {
-        let name = name.to_lowercase();
+        let name = request.name.to_lowercase();
         let shown = super::text::escape_input(&name);
         if self.is_in_settings(&name) {
             let text = format!(
@@ -89,8 +93,9 @@ impl Service {
     pub(crate) async fn test_channel(
         &self,
         by: ChangeContext,
-        name: String,
+        request: v1::TestChannelRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::TestChannelRequest { name } = request;
         if self.ledger().added_channel(&name).is_some() {
             let mut applied = self.shared.consensus.applied();
             let leased = async {

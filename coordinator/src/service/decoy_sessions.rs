@@ -3,8 +3,8 @@
 use super::{
     Service,
     error::ServiceError,
-    past_query::{BEFORE_FIRST_EVENT, given, time},
-    text,
+    past_query::{BEFORE_FIRST_EVENT, time},
+    text::{self, given},
 };
 use crate::{redaction::Redaction, single_host};
 use netguard_core::net::Prefix;

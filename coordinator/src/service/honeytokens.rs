@@ -3,8 +3,7 @@
 use super::{
     Service,
     error::ServiceError,
-    past_query::given,
-    text,
+    text::{self, given},
     writer::{ChangeContext, Written},
 };
 use crate::redaction::Redaction;

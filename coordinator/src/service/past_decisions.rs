@@ -6,9 +6,9 @@ use super::{
     Service,
     decisions::{MAX_PAGE_BYTES, page_size},
     error::ServiceError,
-    past_query::{given, selection, unreadable, write_lists},
+    past_query::{selection, unreadable, write_lists},
     selected::parse_order,
-    text,
+    text::{self, given},
 };
 use message::write_decision;
 use netguard_cluster::wall_clock::now;

@@ -4,7 +4,7 @@ use super::{
     Service,
     error::ServiceError,
     selected::{parse_category, parse_country, parse_service},
-    text,
+    text::{self, given},
 };
 use crate::past::PastIntel;
 use netguard_cluster::wall_clock::now;
@@ -133,11 +133,6 @@ pub(super) fn unreadable(error: &io::Error) -> ServiceError {
     ServiceError::internal(format!(
         "cannot read the index of the history ({error}): check the disk of the coordinator"
     ))
-}
-
-/// Returns a text, unless it is empty.
-pub(super) fn given(text: String) -> Option<String> {
-    Some(text).filter(|text| !text.is_empty())
 }
 
 /// Errors: a value is not valid.

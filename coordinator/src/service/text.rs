@@ -88,6 +88,11 @@ pub(crate) fn describe_lifted(outcome: &Outcome) -> Option<String> {
     (count > 0).then(|| format!("{at_least}{} lifted", format_count(count, "decision")))
 }
 
+/// Returns a text, unless it is empty.
+pub(super) fn given(text: String) -> Option<String> {
+    Some(text).filter(|text| !text.is_empty())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

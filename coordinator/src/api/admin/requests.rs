@@ -21,7 +21,6 @@ use crate::{
 use bytes::Bytes;
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
-    alert::SilenceMatch,
     content::WantedContent,
     decision::{DecisionId, Ports, Verb},
     identity::{Role, is_name},
@@ -245,13 +244,6 @@ impl From<v1::ImportEntry> for ListEntry {
         };
         Self { prefix: entry.prefix, duration, reason: entry.reason }
     }
-}
-
-/// Reads which alerts a silence hides. An empty text selects all.
-pub(super) fn silence_match(kind: String, source: &str, host: String) -> Result<SilenceMatch, ServiceError> {
-    let given = |text: String| Some(text).filter(|text| !text.is_empty());
-    let source = if source.is_empty() { None } else { Some(parse_prefix(source)?) };
-    Ok(SilenceMatch { kind: given(kind), source, host: given(host) })
 }
 
 /// Reads which events a client wants. A cursor takes precedence over a period.

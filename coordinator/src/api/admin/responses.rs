@@ -8,7 +8,6 @@ use crate::{
     service::{
         admins::AdminList,
         agents::AgentList,
-        alerts::{AlertList, ListedAlert},
         allowlist::{AllowlistPage, ListedEntry, Protection},
         allowlist_import::AllowlistImportResult,
         audit::{AuditPage, ChainedPage},
@@ -25,19 +24,13 @@ use crate::{
         registry::PrunedAgents,
         rollouts::{ListedRollout, RolloutList},
         status::{ClusterStatus, CoordinatorStatus},
+        to_u32,
         tokens::NewToken,
         writer::Written,
     },
 };
 use netguard_ledger::{AdminCertificate, BouncerScope, MAX_CONTENT_TOTAL};
-use netguard_proto::{
-    convert::{wire_time, write_alert_sent},
-    v1,
-};
-
-fn to_u32(count: usize) -> u32 {
-    u32::try_from(count).unwrap_or(u32::MAX)
-}
+use netguard_proto::{convert::wire_time, v1};
 
 impl From<Written> for v1::WriteResponse {
     fn from(written: Written) -> Self {
@@ -215,25 +208,6 @@ impl From<AgentList> for v1::ListAgentsResponse {
             revision: list.revision,
             page: list.page,
         }
-    }
-}
-
-impl From<ListedAlert> for v1::Alert {
-    fn from(listed: ListedAlert) -> Self {
-        let ListedAlert { alert, state, silenced_by, sent } = listed;
-        let sent = sent.iter().map(|(channel, sent)| write_alert_sent(alert.id, channel, sent));
-        Self {
-            state: state.to_owned(),
-            silenced_by: silenced_by.map_or(0, |silence| silence.0),
-            sent: sent.collect(),
-            ..(&alert).into()
-        }
-    }
-}
-
-impl From<AlertList> for v1::ListAlertsResponse {
-    fn from(list: AlertList) -> Self {
-        Self { alerts: list.alerts.into_iter().map(Into::into).collect(), count: to_u32(list.count) }
     }
 }
 

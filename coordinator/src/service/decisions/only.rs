@@ -2,9 +2,8 @@
 
 use crate::service::{
     error::ServiceError,
-    past_query::given,
     selected::{parse_category, parse_country, parse_service},
-    text::parse_prefix,
+    text::{given, parse_prefix},
 };
 use netguard_core::{
     decision::{Decision, Target},
