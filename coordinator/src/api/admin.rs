@@ -21,13 +21,8 @@ use crate::{
     redaction::Redaction,
     service::{
         Service,
-        allowlist::EntryKey,
-        blocking::Block,
-        decisions::DecisionQuery,
         error::ServiceError,
-        explain::ExplainTarget,
         freshness::Freshness,
-        import::BlocklistImport,
         members::NewMember,
         people::PersonChange,
         text,
@@ -36,7 +31,7 @@ use crate::{
     sign_in::SignIn,
 };
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
-use netguard_core::{identity::Role, rollout::RolloutId};
+use netguard_core::identity::Role;
 use netguard_ledger::{RelayAction, people::TAXII_ROLE};
 use netguard_proto::{LOCAL_READ_METADATA, STALE_METADATA, v1::*};
 use requests::{split, split_upload};
@@ -176,6 +171,20 @@ impl admin_service_server::AdminService for Admin {
     forward!(change set_channel(SetChannelRequest) -> WriteResponse);
     forward!(change remove_channel(RemoveChannelRequest) -> WriteResponse);
     forward!(change test_channel(TestChannelRequest) -> WriteResponse);
+    forward!(change block(BlockRequest) -> WriteResponse);
+    forward!(change unblock(UnblockRequest) -> WriteResponse);
+    forward!(change import(ImportRequest) -> ImportResponse);
+    forward!(read explain(ExplainRequest) -> Explanation);
+    forward!(change forget(ForgetRequest) -> WriteResponse);
+    forward!(read list_detections(ListDetectionsRequest) -> ListDetectionsResponse);
+    forward!(read list_rollouts(ListRolloutsRequest) -> ListRolloutsResponse);
+    forward!(change promote_rollout(EndRolloutRequest) -> WriteResponse);
+    forward!(change revert_rollout(EndRolloutRequest) -> WriteResponse);
+    forward!(change add_allowlist(AllowlistEntry) -> WriteResponse);
+    forward!(change remove_allowlist(RemoveAllowlistRequest) -> WriteResponse);
+    forward!(read check_allowlist(CheckAllowlistRequest) -> CheckAllowlistResponse);
+    forward!(read list_allowlist(ListAllowlistRequest) -> ListAllowlistResponse);
+    forward!(change import_allowlist(ImportAllowlistRequest) -> ImportAllowlistResponse);
 
     async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
         let freshness = self.freshness(&request).await;
@@ -192,19 +201,7 @@ impl admin_service_server::AdminService for Admin {
         } else {
             self.freshness(&request).await
         };
-        if request.get_ref().period.is_some() {
-            return read(freshness, self.service.past_decisions(request.into_inner()).await?);
-        }
-        let query = DecisionQuery::try_from(request.into_inner())?;
-        let page = self.service.decisions(query).await?;
-        read(freshness, self.service.locate_list(page.into()).await?)
-    }
-
-    async fn explain(&self, request: Request<ExplainRequest>) -> RpcResult<Explanation> {
-        let target = ExplainTarget::parse(&self.service.complete_id(&request.get_ref().what).await?)?;
-        let freshness = self.freshness(&request).await;
-        let explanation = self.service.explain(target, request.get_ref().brief).await;
-        read(freshness, self.service.locate_explanation(explanation.into()))
+        read(freshness, self.service.list_decisions(request.into_inner()).await?)
     }
 
     async fn get_report(&self, request: Request<GetReportRequest>) -> RpcResult<Report> {
@@ -220,62 +217,6 @@ impl admin_service_server::AdminService for Admin {
             Ok(watched.to_wire())
         });
         Ok(Response::new(Box::pin(events)))
-    }
-
-    async fn block(&self, request: Request<BlockRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.block(by, Block::try_from(request)?).await)
-    }
-
-    async fn unblock(&self, request: Request<UnblockRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        let what = self.service.complete_id(&request.what).await?;
-        let target = requests::unblock_target(&what, request.imported_for, &request.also)?;
-        written(self.service.unblock(by, target, request.reason).await)
-    }
-
-    async fn add_allowlist(&self, request: Request<AllowlistEntry>) -> RpcResult<WriteResponse> {
-        let (by, entry) = split(request)?;
-        let wide = entry.wide;
-        written(self.service.allow(by, entry.into(), wide).await)
-    }
-
-    async fn remove_allowlist(&self, request: Request<RemoveAllowlistRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        if let Some(name) = netguard_core::net::dns_name(&request.prefix) {
-            return written(self.service.disallow_name(by, name).await);
-        }
-        written(self.service.disallow(by, text::parse_prefix(&request.prefix)?).await)
-    }
-
-    async fn list_allowlist(
-        &self,
-        request: Request<ListAllowlistRequest>,
-    ) -> RpcResult<ListAllowlistResponse> {
-        let freshness = self.freshness(&request).await;
-        let ListAllowlistRequest { limit, page } = request.into_inner();
-        let start = (!page.is_empty()).then(|| page.parse::<EntryKey>()).transpose()?;
-        read(freshness, self.service.allowlist(start.as_ref(), limit))
-    }
-
-    async fn import_allowlist(
-        &self,
-        request: Request<ImportAllowlistRequest>,
-    ) -> RpcResult<ImportAllowlistResponse> {
-        let (by, ImportAllowlistRequest { entries, wide, .. }) = split(request)?;
-        let entries = entries.into_iter().map(Into::into).collect();
-        written(self.service.import_allowlist(by, entries, wide).await)
-    }
-
-    async fn check_allowlist(
-        &self,
-        request: Request<CheckAllowlistRequest>,
-    ) -> RpcResult<CheckAllowlistResponse> {
-        let freshness = self.freshness(&request).await;
-        if let Some(name) = netguard_core::net::dns_name(&request.get_ref().prefix) {
-            return read(freshness, self.service.protection_of_name(&name));
-        }
-        read(freshness, self.service.protection(&text::parse_prefix(&request.get_ref().prefix)?))
     }
 
     async fn get_policy(&self, request: Request<GetPolicyRequest>) -> RpcResult<PolicyDocument> {
@@ -358,11 +299,6 @@ impl admin_service_server::AdminService for Admin {
         written(self.service.replace_coordinator(by, request.replaced, new, request.force).await)
     }
 
-    async fn import(&self, request: Request<ImportRequest>) -> RpcResult<ImportResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.import(by, BlocklistImport::try_from(request)?).await)
-    }
-
     async fn get_access(&self, request: Request<GetAccessRequest>) -> RpcResult<AccessOverview> {
         let freshness = self.freshness(&request).await;
         read(freshness, self.service.access().await)
@@ -376,11 +312,6 @@ impl admin_service_server::AdminService for Admin {
     async fn list_suspects(&self, request: Request<ListSuspectsRequest>) -> RpcResult<Suspects> {
         let freshness = self.freshness(&request).await;
         read(freshness, self.service.suspects(request.into_inner().host).await?)
-    }
-
-    async fn forget(&self, request: Request<ForgetRequest>) -> RpcResult<WriteResponse> {
-        let (by, ForgetRequest { address }) = split(request)?;
-        written(self.service.forget(by, &address).await)
     }
 
     async fn add_bouncer(&self, request: Request<AddBouncerRequest>) -> RpcResult<AddBouncerResponse> {
@@ -410,21 +341,6 @@ impl admin_service_server::AdminService for Admin {
         let (by, SaveSnapshotRequest { with_history }) = split(request)?;
         let parts = self.service.save_snapshot(by, with_history).await?;
         Ok(Response::new(Box::pin(parts.map(|part| part.map_err(Into::into)))))
-    }
-
-    async fn list_rollouts(&self, request: Request<ListRolloutsRequest>) -> RpcResult<ListRolloutsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.rollouts().await)
-    }
-
-    async fn promote_rollout(&self, request: Request<EndRolloutRequest>) -> RpcResult<WriteResponse> {
-        let (by, EndRolloutRequest { id, reason }) = split(request)?;
-        written(self.service.promote_rollout(by, RolloutId(id), reason).await)
-    }
-
-    async fn revert_rollout(&self, request: Request<EndRolloutRequest>) -> RpcResult<WriteResponse> {
-        let (by, EndRolloutRequest { id, reason }) = split(request)?;
-        written(self.service.revert_rollout(by, RolloutId(id), reason).await)
     }
 
     async fn list_audit(&self, request: Request<ListAuditRequest>) -> RpcResult<ListAuditResponse> {
@@ -470,17 +386,6 @@ impl admin_service_server::AdminService for Admin {
     async fn get_audit_chain(&self, request: Request<GetAuditChainRequest>) -> RpcResult<AuditChain> {
         let freshness = self.freshness(&request).await;
         read(freshness, self.service.audit_chain(request.get_ref().after))
-    }
-
-    async fn list_detections(
-        &self,
-        request: Request<ListDetectionsRequest>,
-    ) -> RpcResult<ListDetectionsResponse> {
-        let freshness = self.freshness(&request).await;
-        let ListDetectionsRequest { subject, limit } = request.into_inner();
-        let subject = (!subject.is_empty()).then(|| text::parse_subject(&subject)).transpose()?;
-        let detections = self.service.detections(subject.as_ref(), limit).iter().map(Into::into).collect();
-        read(freshness, ListDetectionsResponse { detections })
     }
 
     async fn accept_networks(&self, request: Request<AcceptNetworksRequest>) -> RpcResult<WriteResponse> {

@@ -2,7 +2,6 @@
 
 use super::{
     Service,
-    allowlist::{AllowRequest, Protection},
     error::ServiceError,
     text,
     writer::{ChangeContext, Written},
@@ -10,10 +9,13 @@ use super::{
 use crate::access::names::resolve;
 use netguard_core::net::Prefix;
 use netguard_ledger::{AccessCommand, Command};
-use netguard_proto::convert;
+use netguard_proto::{convert, v1};
 
 /// Resolves a name. Returns the command that allows it, and its addresses in words.
-pub(super) async fn prepare(name: String, entry: AllowRequest) -> Result<(Command, String), ServiceError> {
+pub(super) async fn prepare(
+    name: String,
+    entry: v1::AllowlistEntry,
+) -> Result<(Command, String), ServiceError> {
     let (reason, expires_at) =
         (convert::text("reason", entry.reason)?, convert::optional_time("expires_at", entry.expires_at)?);
     let addresses =
@@ -31,7 +33,7 @@ impl Service {
         &self,
         by: ChangeContext,
         name: String,
-        entry: AllowRequest,
+        entry: v1::AllowlistEntry,
     ) -> Result<Written, ServiceError> {
         let (command, addresses) = prepare(name.clone(), entry).await?;
         let words = format!("{name} is allowed, now as {addresses}");
@@ -50,8 +52,8 @@ impl Service {
         Ok(written)
     }
 
-    pub(crate) fn protection_of_name(&self, name: &str) -> Protection {
-        let (is_protected, because) = match self.ledger().access().names.get(name) {
+    pub(crate) fn protection_of_name(&self, name: &str) -> v1::CheckAllowlistResponse {
+        let (allowed, because) = match self.ledger().access().names.get(name) {
             None => (false, "the allowlist does not have this name".to_owned()),
             Some(entry) if entry.addresses.is_empty() => {
                 (false, "it has had no address for a day".to_owned())
@@ -60,7 +62,7 @@ impl Service {
                 (true, format!("it stands for {}", in_words(entry.addresses.iter().map(|it| it.0))))
             }
         };
-        Protection { is_protected, because }
+        v1::CheckAllowlistResponse { allowed, because }
     }
 
     pub(crate) async fn disallow_name(

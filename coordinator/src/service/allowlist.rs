@@ -2,53 +2,33 @@
 
 mod page;
 
-pub(crate) use page::{AllowlistPage, EntryKey, ListedEntry};
-
 use super::{
     Service,
     error::ServiceError,
     not_found, text,
     writer::{ChangeContext, Written},
 };
+use crate::caller::Caller;
 use netguard_core::{
     decision::{Decision, Verb},
     net::{Prefix, PublishedList, dns_name},
     policy::Policy,
 };
 use netguard_ledger::{Allow, AllowEntry, Command, Outcome};
-use netguard_proto::convert;
+use netguard_proto::{convert, v1};
 
-/// An entry as an operator or a saved list gives it.
-#[derive(Debug, Clone)]
-pub(crate) struct AllowRequest {
-    pub(crate) prefix: String,
-    pub(crate) reason: String,
-    /// In microseconds since 1970; 0: never.
-    pub(crate) expires_at: u64,
-    /// Whether it is a computed entry, which only coordinators add.
-    pub(crate) never_block: bool,
-}
-
-/// Whether something is protected, and by what.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Protection {
-    pub(crate) is_protected: bool,
-    pub(crate) because: String,
-}
-
-impl AllowRequest {
-    pub(super) fn parse(self) -> Result<AllowEntry, ServiceError> {
-        if self.never_block {
-            return Err(ServiceError::invalid(
-                "never-block entries cannot be added here: they are computed, or set by `never_block` in a coordinator's configuration",
-            ));
-        }
-        Ok(AllowEntry {
-            prefix: text::parse_prefix(&self.prefix)?,
-            reason: convert::text("reason", self.reason)?,
-            expires_at: convert::optional_time("expires_at", self.expires_at)?,
-        })
+/// Checks an entry as an operator or a saved list gives it.
+pub(super) fn parse_entry(entry: v1::AllowlistEntry) -> Result<AllowEntry, ServiceError> {
+    if entry.never_block {
+        return Err(ServiceError::invalid(
+            "never-block entries cannot be added here: they are computed, or set by `never_block` in a coordinator's configuration",
+        ));
     }
+    Ok(AllowEntry {
+        prefix: text::parse_prefix(&entry.prefix)?,
+        reason: convert::text("reason", entry.reason)?,
+        expires_at: convert::optional_time("expires_at", entry.expires_at)?,
+    })
 }
 
 /// Says how far detection spares a prefix that an admin could still block.
@@ -77,16 +57,16 @@ fn name_lifted_network(lifted: &Decision, allowed: Prefix) -> Option<String> {
 
 impl Service {
     /// Adds an entry; only a `wide` one may cover a large share of all addresses.
-    pub(crate) async fn allow(
+    pub(crate) async fn add_allowlist(
         &self,
         by: ChangeContext,
-        entry: AllowRequest,
-        wide: bool,
+        entry: v1::AllowlistEntry,
     ) -> Result<Written, ServiceError> {
         if let Some(name) = dns_name(&entry.prefix) {
             return self.allow_name(by, name, entry).await;
         }
-        let AllowEntry { prefix, mut reason, expires_at } = entry.parse()?;
+        let wide = entry.wide;
+        let AllowEntry { prefix, mut reason, expires_at } = parse_entry(entry)?;
         if reason.is_empty()
             && let Some(known) = self.ledger().allowlist_entry(&prefix)
         {
@@ -140,7 +120,15 @@ impl Service {
         Ok(Written::without_decisions(applied.revision, applied.log_index, outcome))
     }
 
-    pub(crate) async fn disallow(&self, by: ChangeContext, prefix: Prefix) -> Result<Written, ServiceError> {
+    pub(crate) async fn remove_allowlist(
+        &self,
+        by: ChangeContext,
+        request: v1::RemoveAllowlistRequest,
+    ) -> Result<Written, ServiceError> {
+        if let Some(name) = dns_name(&request.prefix) {
+            return self.disallow_name(by, name).await;
+        }
+        let prefix = text::parse_prefix(&request.prefix)?;
         let removed = self
             .writer("allowlist.remove", by)
             .commit_and_describe(Command::AllowlistRemove { prefix }, |_| {
@@ -150,14 +138,22 @@ impl Service {
         removed.await.map_err(|error| not_found::name_covering_entry(error, &ledger(), prefix))
     }
 
-    /// Returns what protects a prefix from being blocked.
-    pub(crate) fn protection(&self, prefix: &Prefix) -> Protection {
+    /// Returns what protects a prefix or a DNS name from being blocked.
+    pub(crate) async fn check_allowlist(
+        &self,
+        _: &Caller,
+        request: v1::CheckAllowlistRequest,
+    ) -> Result<v1::CheckAllowlistResponse, ServiceError> {
+        if let Some(name) = dns_name(&request.prefix) {
+            return Ok(self.protection_of_name(&name));
+        }
+        let prefix = text::parse_prefix(&request.prefix)?;
         let ledger = self.ledger();
-        let entry = ledger.never_block().find_overlap(prefix);
+        let entry = ledger.never_block().find_overlap(&prefix);
         let because = entry.map_or_else(
-            || sparing(ledger.policy(), *prefix).unwrap_or_else(|| format!("nothing protects {prefix}")),
+            || sparing(ledger.policy(), prefix).unwrap_or_else(|| format!("nothing protects {prefix}")),
             |entry| format!("it overlaps {}: {}", entry.prefix, entry.why),
         );
-        Protection { is_protected: entry.is_some(), because }
+        Ok(v1::CheckAllowlistResponse { allowed: entry.is_some(), because })
     }
 }

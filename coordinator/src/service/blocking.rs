@@ -11,30 +11,16 @@ use netguard_core::{
     decision::{Decision, DecisionId, Origin, Ports, Target, Verb},
     net::Prefix,
 };
-use netguard_ledger::{Command, Ledger, Outcome};
-use netguard_proto::convert;
+use netguard_ledger::{Command, Ledger, MAX_UNBLOCK, Outcome};
+use netguard_proto::{convert, v1};
 use std::time::Duration;
 
 /// The most hosts that are named in the answer to a block.
 const MAX_NAMED_HOSTS: usize = 5;
 
-/// A source to block or throttle.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Block {
-    pub(crate) prefix: Prefix,
-    pub(crate) verb: Verb,
-    /// `None`: all ports.
-    pub(crate) ports: Option<Ports>,
-    /// `None`: for as long as the policy says.
-    pub(crate) ttl_seconds: Option<u64>,
-    pub(crate) reason: String,
-    /// Whether it is enforced on canaries first even if it is small.
-    pub(crate) canary: bool,
-}
-
 /// What to unblock.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum UnblockTarget {
+enum UnblockTarget {
     /// All decisions about sources within the prefix.
     Sources(Prefix),
     Decision(DecisionId),
@@ -45,11 +31,17 @@ pub(crate) enum UnblockTarget {
 }
 
 impl Service {
-    pub(crate) async fn block(&self, by: ChangeContext, block: Block) -> Result<Written, ServiceError> {
+    pub(crate) async fn block(
+        &self,
+        by: ChangeContext,
+        request: v1::BlockRequest,
+    ) -> Result<Written, ServiceError> {
+        let v1::BlockRequest { prefix, ports, verb, ttl_seconds, reason, canary, .. } = request;
+        let (ports, prefix, verb) = (parse_ports(&ports)?, text::parse_prefix(&prefix)?, block_verb(verb)?);
         let writer = self.writer("block", by);
-        let Block { prefix, ports, verb, ttl_seconds, reason, canary } = block;
         refuse_own_address(&prefix, &writer.caller)?;
-        let ttl_seconds = ttl_seconds.unwrap_or_else(|| self.ledger().policy().default_ttl_seconds);
+        let ttl_seconds =
+            if ttl_seconds == 0 { self.ledger().policy().default_ttl_seconds } else { ttl_seconds };
         let id = writer.decision_id();
         let reason = convert::text("reason", reason)?;
         let mut incoming = Vec::new();
@@ -87,9 +79,10 @@ impl Service {
     pub(crate) async fn unblock(
         &self,
         by: ChangeContext,
-        target: UnblockTarget,
-        reason: String,
+        request: v1::UnblockRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::UnblockRequest { what, imported_for, also, reason, .. } = request;
+        let target = unblock_target(&self.complete_id(&what).await?, imported_for, &also)?;
         let writer = self.writer("unblock", by);
         let reason = convert::text("reason", reason)?;
         let command = match target.clone() {
@@ -207,4 +200,75 @@ pub(super) fn refuse_own_address(prefix: &Prefix, caller: &Caller) -> Result<(),
     Err(ServiceError::precondition(format!(
         "{prefix} contains {own}, the address {whose}: you would lock yourself out"
     )))
+}
+
+/// Converts the verb of a block, which is [`Verb::Block`] unless the client names one.
+pub(super) fn block_verb(verb: i32) -> Result<Verb, ServiceError> {
+    if verb == 0 { Ok(Verb::Block) } else { Ok(convert::verb(verb)?) }
+}
+
+pub(super) fn parse_ports(text: &str) -> Result<Option<Ports>, ServiceError> {
+    let ports = (!text.is_empty()).then(|| text.parse::<Ports>());
+    ports.transpose().map_err(|error| ServiceError::invalid(error.to_string()))
+}
+
+/// Returns what to unblock: `what`, and the decisions with the ids in `also`.
+fn unblock_target(
+    what: &str,
+    imported_for: Option<String>,
+    also: &[String],
+) -> Result<UnblockTarget, ServiceError> {
+    if !also.is_empty() {
+        if imported_for.is_some() || also.len() >= MAX_UNBLOCK {
+            return Err(ServiceError::invalid(format!(
+                "`also` takes fewer than {MAX_UNBLOCK} ids, and no imported_for beside it"
+            )));
+        }
+        let parse_id = |text: &str| {
+            let invalid =
+                |_| ServiceError::invalid(format!("`{}` is no decision id", text::escape_input(text)));
+            text.parse::<DecisionId>().map_err(invalid)
+        };
+        let others = also.iter().map(|id| parse_id(id)).collect::<Result<_, _>>()?;
+        return Ok(UnblockTarget::Decisions(parse_id(what)?, others));
+    }
+    match (what.parse::<DecisionId>(), imported_for) {
+        (Ok(id), Some(imported_for)) => Ok(UnblockTarget::ImportedClaim(id, imported_for)),
+        (Ok(id), None) => Ok(UnblockTarget::Decision(id)),
+        (Err(_), imported_for) => {
+            let prefix = text::parse_prefix(what)?;
+            if imported_for.is_some() {
+                return Err(ServiceError::invalid("imported_for needs a decision id in `what`"));
+            }
+            Ok(UnblockTarget::Sources(prefix))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_decision_can_lose_an_imported_claim() {
+        let id = format!("{:032x}", 7);
+        let reason = || Some("daily list".to_owned());
+        assert!(matches!(unblock_target(&id, reason(), &[]), Ok(UnblockTarget::ImportedClaim(..))));
+        assert!(matches!(unblock_target(&id, None, &[]), Ok(UnblockTarget::Decision(_))));
+        assert!(matches!(unblock_target("192.0.2.1", None, &[]), Ok(UnblockTarget::Sources(_))));
+        assert!(unblock_target("192.0.2.1", reason(), &[]).is_err());
+    }
+
+    #[test]
+    fn only_ids_can_be_lifted_together() {
+        let id = format!("{:032x}", 7);
+        let also = std::slice::from_ref(&id);
+        assert!(
+            matches!(unblock_target(&id, None, also), Ok(UnblockTarget::Decisions(_, others)) if others.len() == 1)
+        );
+        assert!(unblock_target("192.0.2.1", None, also).is_err());
+        assert!(unblock_target(&id, None, &["192.0.2.1".to_owned()]).is_err());
+        assert!(unblock_target(&id, Some("daily list".to_owned()), also).is_err());
+        assert!(unblock_target(&id, None, &vec![id.clone(); MAX_UNBLOCK]).is_err());
+    }
 }

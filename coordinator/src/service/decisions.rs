@@ -1,6 +1,7 @@
 //! Pages of decisions.
 
 mod lists;
+mod message;
 mod only;
 mod order;
 mod search;
@@ -21,7 +22,7 @@ use netguard_core::{
 };
 use netguard_intel::Locations;
 use netguard_ledger::{Claim, Ledger, Recency};
-use netguard_proto::convert::Stopped;
+use netguard_proto::{convert::Stopped, v1};
 use netguard_report::Order;
 use order::{Position, Rank};
 use std::{
@@ -379,10 +380,22 @@ fn search_in_order<'a>(
 }
 
 impl Service {
+    /// Returns a page of the decisions in force, or of those that were made in a period.
+    pub(crate) async fn list_decisions(
+        &self,
+        request: v1::ListDecisionsRequest,
+    ) -> Result<v1::ListDecisionsResponse, ServiceError> {
+        if request.period.is_some() {
+            return self.past_decisions(request).await;
+        }
+        let page = self.decisions(request.try_into()?).await?;
+        self.locate_list(page.into()).await
+    }
+
     /// Returns a page of decisions with what they have stopped.
     ///
     /// Errors: the coordinator is stopping.
-    pub(crate) async fn decisions(&self, mut query: DecisionQuery) -> Result<DecisionPage, ServiceError> {
+    async fn decisions(&self, mut query: DecisionQuery) -> Result<DecisionPage, ServiceError> {
         let shared = &self.shared;
         query.locations = shared.locations.clone();
         query.only.host = query.only.host.take().map(|host| single_host::resolve(&self.ledger(), host));

@@ -1,17 +1,29 @@
 //! Findings about accounts, named hosts and networks, on which no firewall can act.
 
-use super::{Service, decisions::page_size};
+use super::{
+    Service,
+    decisions::page_size,
+    error::ServiceError,
+    text::{self, given},
+};
+use crate::caller::Caller;
 use netguard_core::subject::Subject;
 use netguard_ledger::{Detection, Ledger, MAX_DETECTIONS};
+use netguard_proto::v1;
 
 /// Number of detections that are returned by default.
 const DEFAULT_LIMIT: usize = 100;
 
 impl Service {
-    /// Returns the newest detections, newest first: those about a subject, or all. A `limit` of 0 stands for the
-    /// default.
-    pub(crate) fn detections(&self, subject: Option<&Subject>, limit: u32) -> Vec<Detection> {
-        newest(&self.ledger(), subject, limit)
+    /// Returns the newest detections, newest first: those about a subject, or all.
+    pub(crate) async fn list_detections(
+        &self,
+        _: &Caller,
+        request: v1::ListDetectionsRequest,
+    ) -> Result<v1::ListDetectionsResponse, ServiceError> {
+        let subject = given(request.subject).map(|subject| text::parse_subject(&subject)).transpose()?;
+        let found = newest(&self.ledger(), subject.as_ref(), request.limit);
+        Ok(v1::ListDetectionsResponse { detections: found.iter().map(Into::into).collect() })
     }
 }
 

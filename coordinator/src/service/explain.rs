@@ -1,10 +1,14 @@
 //! Explains a decision, a source, a service, an account or a host: decisions about it, their effect on each host,
 //! and what prevents others.
 
+mod message;
 mod reason;
 
 use super::{Service, decisions::ListedDecision, error::ServiceError, rollouts, text};
-use crate::enforcement::agents::{DecisionEffect, sum_up};
+use crate::{
+    caller::Caller,
+    enforcement::agents::{DecisionEffect, sum_up},
+};
 use netguard_core::{
     decision::{Decision, DecisionId, Target, Verb},
     identity::Role,
@@ -21,7 +25,7 @@ use netguard_ledger::{Detection, EndReason, EndedDecision, Ledger};
 use netguard_proto::{
     hosts::SMALL_FLEET,
     json::Technique,
-    v1::{Listing, OtherHosts},
+    v1::{self, Listing, OtherHosts},
 };
 use std::{cmp::Ordering, collections::BTreeMap, sync::Arc};
 use tokio::task::JoinSet;
@@ -177,7 +181,16 @@ fn techniques(decision: &Decision, rules: &RuleSet) -> Vec<String> {
 }
 
 impl Service {
-    pub(crate) async fn explain(&self, target: ExplainTarget, is_brief: bool) -> Explanation {
+    pub(crate) async fn explain(
+        &self,
+        _: &Caller,
+        request: v1::ExplainRequest,
+    ) -> Result<v1::Explanation, ServiceError> {
+        let target = ExplainTarget::parse(&self.complete_id(&request.what).await?)?;
+        Ok(self.locate_explanation(self.explanation(target, request.brief).await.into()))
+    }
+
+    async fn explanation(&self, target: ExplainTarget, is_brief: bool) -> Explanation {
         let (ledger, rules) = (self.ledger(), self.shared.pipeline.rules());
         let mut live: Vec<Decision> = ledger
             .decisions()

@@ -11,10 +11,15 @@ use netguard_core::{
     time::format_duration,
 };
 use netguard_ledger::{Command, MAX_AUDIT, MAX_AUDIT_BY_PEOPLE, Outcome};
+use netguard_proto::v1;
 
 impl Service {
-    pub(crate) async fn forget(&self, by: ChangeContext, address: &str) -> Result<Written, ServiceError> {
-        let address = parse_address(address.trim().trim_end_matches("/64"))
+    pub(crate) async fn forget(
+        &self,
+        by: ChangeContext,
+        request: v1::ForgetRequest,
+    ) -> Result<Written, ServiceError> {
+        let address = parse_address(request.address.trim().trim_end_matches("/64"))
             .map(canonical)
             .map_err(|_| ServiceError::invalid("name one IP address, such as 203.0.113.7"))?;
         let erased = Prefix::containing(address, if address.is_ipv4() { 32 } else { 64 });

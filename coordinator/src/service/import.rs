@@ -2,10 +2,10 @@
 
 use super::{
     Service,
-    blocking::refuse_own_address,
+    blocking::{block_verb, parse_ports, refuse_own_address},
     chunks::{Chunk, split_into_chunks},
     error::{ServiceError, describe_refusal},
-    text,
+    text::{self, given},
     writer::ChangeContext,
 };
 use crate::caller::Caller;
@@ -16,7 +16,10 @@ use netguard_core::{
 };
 use netguard_daemon::budget::Budget;
 use netguard_ledger::{Applied, Command, Import, ImportEntry, Imported, Ledger, MAX_IMPORT, Outcome};
-use netguard_proto::convert;
+use netguard_proto::{
+    convert::{self, wire_time},
+    v1,
+};
 use std::collections::BTreeSet;
 
 /// The most entries in one request; a longer list takes several requests.
@@ -24,51 +27,8 @@ const MAX_ENTRIES: usize = 10_000;
 /// Bytes of an entry in the log, without its reason.
 const ENTRY_BYTES: usize = 32;
 
-/// A blocklist from elsewhere, or a part of it.
-#[derive(Debug, Clone)]
-pub(crate) struct BlocklistImport {
-    pub(crate) entries: Vec<ListEntry>,
-    /// Number of entries in all parts of the list, or 0.
-    pub(crate) list_entries: usize,
-    pub(crate) verb: Verb,
-    /// `None`: all ports.
-    pub(crate) ports: Option<Ports>,
-    pub(crate) kind: Option<Kind>,
-    /// The reason and the duration of entries that have none of their own. `None`: as long as the policy says.
-    pub(crate) reason: String,
-    pub(crate) ttl_seconds: Option<u64>,
-    /// Return what would happen, and change nothing.
-    pub(crate) dry_run: bool,
-}
-
-/// An entry as the list has it. One that is not valid is refused, and has no effect on the others.
-#[derive(Debug, Clone)]
-pub(crate) struct ListEntry {
-    pub(crate) prefix: String,
-    pub(crate) duration: EntryDuration,
-    pub(crate) reason: String,
-}
-
-/// For how long an entry is to be blocked. The policy's maximum limits it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum EntryDuration {
-    /// As the request says for all entries.
-    OfRequest,
-    Seconds(u64),
-    /// The other program blocks it for ever: the longest time that the policy allows.
-    Longest,
-}
-
-/// An entry that was not accepted.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RefusedEntry {
-    /// The position in the request, from 0.
-    pub(crate) place: u32,
-    pub(crate) why: String,
-}
-
 /// The result of an import.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 pub(crate) struct ImportResult {
     pub(crate) revision: u64,
     pub(crate) made: u32,
@@ -76,7 +36,7 @@ pub(crate) struct ImportResult {
     pub(crate) prolonged: u32,
     /// Decisions that were in force for at least as long already.
     pub(crate) unchanged: u32,
-    pub(crate) refused: Vec<RefusedEntry>,
+    pub(crate) refused: Vec<v1::ImportRefusal>,
     /// When the first and the last of the entries that are now in force expire.
     pub(crate) ends: Option<(Timestamp, Timestamp)>,
     /// Number of entries whose duration the policy limited.
@@ -104,25 +64,30 @@ impl Service {
     pub(crate) async fn import(
         &self,
         by: ChangeContext,
-        list: BlocklistImport,
+        request: v1::ImportRequest,
     ) -> Result<ImportResult, ServiceError> {
-        if list.entries.len() > MAX_ENTRIES {
+        let kind = given(request.kind).map(|name| parse_kind(&name)).transpose()?;
+        let (verb, ports) = (block_verb(request.verb)?, parse_ports(&request.ports)?);
+        if request.entries.len() > MAX_ENTRIES {
             return Err(ServiceError::invalid(format!(
                 "at most {MAX_ENTRIES} entries in one request: send the list in several"
             )));
         }
-        if list.ports.is_some_and(|ports| ports == Ports::Outgoing || list.verb != Verb::Block) {
+        if ports.is_some_and(|ports| ports == Ports::Outgoing || verb != Verb::Block) {
             return Err(ServiceError::invalid("ports are web, mail, ssh or a number, and only for blocks"));
         }
-        let service = if list.dry_run { self.on_copy() } else { self.clone() };
+        let service = if request.dry_run { self.on_copy() } else { self.clone() };
         let writer = service.writer("import", by);
         let ledger = service.ledger();
         let common = ImportSettings {
-            verb: list.verb,
-            kind: list.kind,
-            ttl_seconds: list.ttl_seconds.unwrap_or(ledger.policy().default_ttl_seconds),
+            verb,
+            kind,
+            ttl_seconds: match request.ttl_seconds {
+                0 => ledger.policy().default_ttl_seconds,
+                seconds => seconds,
+            },
             max_ttl_seconds: ledger.policy().max_ttl_seconds,
-            reason: convert::text("reason", list.reason)?,
+            reason: convert::text("reason", request.reason)?,
             caller: writer.caller.clone(),
         };
         let mut result = ImportResult {
@@ -131,12 +96,13 @@ impl Service {
             room: ledger.import_room(),
             ..ImportResult::default()
         };
-        let mut shortened = entries_to_shorten(&list.entries, &common);
-        let readable = parse_all(list.entries, &common, &mut result.refused);
+        let mut shortened = entries_to_shorten(&request.entries, &common);
+        let readable = parse_all(request.entries, &common, &mut result.refused);
         let sources: Vec<Target> =
-            readable.iter().map(|(_, entry)| Target::of_source(entry.prefix, list.ports)).collect();
+            readable.iter().map(|(_, entry)| Target::of_source(entry.prefix, ports)).collect();
         let new = sources.iter().filter(|target| ledger.decision_on(**target, common.verb).is_none()).count();
-        check_budget(self.shared.pipeline.budget, &ledger, new, list.list_entries)?;
+        let list_entries = usize::try_from(request.list_entries).unwrap_or(usize::MAX);
+        check_budget(self.shared.pipeline.budget, &ledger, new, list_entries)?;
         let chunks = split_into_chunks(readable, MAX_IMPORT, |entry| {
             ENTRY_BYTES + entry.reason.as_ref().map_or(0, String::len)
         });
@@ -150,7 +116,7 @@ impl Service {
                 reason: common.reason.clone(),
                 entries: std::mem::take(&mut chunk.entries),
             };
-            let command = match list.ports {
+            let command = match ports {
                 Some(ports) => Command::ImportAt { ports, import: Box::new(import) },
                 None => Command::Import(Box::new(import)),
             };
@@ -201,7 +167,7 @@ impl ImportResult {
         self.without_room +=
             imported.refused.iter().map(|(_, why)| u32::from(why.is_lack_of_room())).sum::<u32>();
         self.refused.extend(imported.refused.into_iter().filter_map(|(place, why)| {
-            Some(RefusedEntry { place: chunk.position_of(place)?, why: describe_refusal(&why) })
+            Some(v1::ImportRefusal { place: chunk.position_of(place)?, why: describe_refusal(&why) })
         }));
         Ok(())
     }
@@ -209,21 +175,21 @@ impl ImportResult {
 
 /// Returns the valid entries with their positions in the request; adds the others to `refused`.
 fn parse_all(
-    entries: Vec<ListEntry>,
+    entries: Vec<v1::ImportEntry>,
     common: &ImportSettings,
-    refused: &mut Vec<RefusedEntry>,
+    refused: &mut Vec<v1::ImportRefusal>,
 ) -> Vec<(u32, ImportEntry)> {
     let mut readable = Vec::with_capacity(entries.len());
     for (place, entry) in (0_u32..).zip(entries) {
         match parse_entry(entry, common) {
             Ok(entry) => readable.push((place, entry)),
-            Err(error) => refused.push(RefusedEntry { place, why: error.to_string() }),
+            Err(error) => refused.push(v1::ImportRefusal { place, why: error.to_string() }),
         }
     }
     readable
 }
 
-fn parse_entry(entry: ListEntry, common: &ImportSettings) -> Result<ImportEntry, ServiceError> {
+fn parse_entry(entry: v1::ImportEntry, common: &ImportSettings) -> Result<ImportEntry, ServiceError> {
     let prefix = text::parse_prefix(&entry.prefix)?;
     refuse_own_address(&prefix, &common.caller)?;
     let ttl_seconds = requested_seconds(&entry, common).min(common.max_ttl_seconds);
@@ -231,17 +197,18 @@ fn parse_entry(entry: ListEntry, common: &ImportSettings) -> Result<ImportEntry,
     Ok(ImportEntry { prefix, ttl_seconds, reason: Some(reason).filter(|reason| !reason.is_empty()) })
 }
 
-fn requested_seconds(entry: &ListEntry, common: &ImportSettings) -> u64 {
-    match entry.duration {
-        EntryDuration::OfRequest => common.ttl_seconds,
-        EntryDuration::Seconds(seconds) => seconds,
-        EntryDuration::Longest => u64::MAX,
+fn requested_seconds(entry: &v1::ImportEntry, common: &ImportSettings) -> u64 {
+    match entry.ttl_seconds {
+        // The other program blocks it for ever, and the policy's maximum limits that.
+        _ if entry.longest => u64::MAX,
+        0 => common.ttl_seconds,
+        seconds => seconds,
     }
 }
 
 /// Returns the positions of the entries whose duration exceeds what the policy allows.
-fn entries_to_shorten(entries: &[ListEntry], common: &ImportSettings) -> BTreeSet<u32> {
-    let is_too_long = |entry: &ListEntry| requested_seconds(entry, common) > common.max_ttl_seconds;
+fn entries_to_shorten(entries: &[v1::ImportEntry], common: &ImportSettings) -> BTreeSet<u32> {
+    let is_too_long = |entry: &v1::ImportEntry| requested_seconds(entry, common) > common.max_ttl_seconds;
     let places = (0_u32..).zip(entries).filter(|(_, entry)| is_too_long(entry));
     places.map(|(place, _)| place).collect()
 }
@@ -255,5 +222,33 @@ fn first_and_last_end(ledger: &Ledger, verb: Verb, sources: &[Target]) -> Option
     ends.fold(None, |ends, end| {
         let (first, last) = ends.unwrap_or((end, end));
         Some((first.min(end), last.max(end)))
+    })
+}
+
+impl From<ImportResult> for v1::ImportResponse {
+    fn from(result: ImportResult) -> Self {
+        let (first_end, last_end) = result.ends.unzip();
+        Self {
+            revision: result.revision,
+            made: result.made,
+            prolonged: result.prolonged,
+            unchanged: result.unchanged,
+            refused: result.refused,
+            first_end: wire_time(first_end),
+            last_end: wire_time(last_end),
+            shortened: result.shortened,
+            max_ttl_seconds: result.max_ttl_seconds,
+            room: Some(result.room as u64),
+            without_room: result.without_room,
+        }
+    }
+}
+
+fn parse_kind(name: &str) -> Result<Kind, ServiceError> {
+    name.parse().map_err(|_| {
+        ServiceError::invalid(format!(
+            "`{}` is not a detection kind; docs/reference/detection.md lists them",
+            text::escape_input(name)
+        ))
     })
 }

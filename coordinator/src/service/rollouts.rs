@@ -5,27 +5,17 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Writer, Written},
 };
-use netguard_core::rollout::{CanaryReport, Rollout, RolloutId};
+use crate::caller::Caller;
+use netguard_core::rollout::{Rollout, RolloutId};
 use netguard_ledger::{Command, Outcome};
-use netguard_proto::convert;
-use std::collections::BTreeMap;
-
-/// A rollout with the last report of each canary.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ListedRollout {
-    pub(crate) rollout: Rollout,
-    /// By responder.
-    pub(crate) reports: BTreeMap<String, CanaryReport>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RolloutList {
-    pub(crate) rollouts: Vec<ListedRollout>,
-    pub(crate) revision: u64,
-}
+use netguard_proto::{convert, v1};
 
 impl Service {
-    pub(crate) async fn rollouts(&self) -> RolloutList {
+    pub(crate) async fn list_rollouts(
+        &self,
+        _: &Caller,
+        _: v1::ListRolloutsRequest,
+    ) -> Result<v1::ListRolloutsResponse, ServiceError> {
         let (ledger, agents) = (self.ledger(), self.shared.pipeline.agents());
         let canaries = ledger.rollouts().flat_map(|rollout| rollout.canaries.clone()).collect();
         let fleet = agents
@@ -35,22 +25,23 @@ impl Service {
             let canaries = fleet.agents.values().filter(|agent| rollout.canaries.contains(&agent.id));
             let reports = canaries.filter_map(|agent| {
                 let mut own_reports = agent.canary_reports.iter();
-                Some((agent.id.clone(), own_reports.find(|report| report.rollout == rollout.id)?.clone()))
+                let report = own_reports.find(|report| report.rollout == rollout.id)?;
+                Some((agent.id.clone(), report.clone().into()))
             });
-            ListedRollout { rollout: rollout.clone(), reports: reports.collect() }
+            v1::Rollout { reports: reports.collect(), ..rollout.into() }
         });
-        RolloutList { rollouts: rollouts.collect(), revision: ledger.revision() }
+        Ok(v1::ListRolloutsResponse { rollouts: rollouts.collect(), revision: ledger.revision() })
     }
 
     /// Enforces the decisions of a rollout on all hosts.
     pub(crate) async fn promote_rollout(
         &self,
         by: ChangeContext,
-        id: RolloutId,
-        reason: String,
+        request: v1::EndRolloutRequest,
     ) -> Result<Written, ServiceError> {
+        let id = RolloutId(request.id);
         let writer = self.writer("rollout.promote", by);
-        let why = reason_with_author(&writer, reason)?;
+        let why = reason_with_author(&writer, request.reason)?;
         writer
             .commit_and_describe(Command::RolloutPromote { id, why }, |outcome| describe_outcome(id, outcome))
             .await
@@ -60,11 +51,11 @@ impl Service {
     pub(crate) async fn revert_rollout(
         &self,
         by: ChangeContext,
-        id: RolloutId,
-        reason: String,
+        request: v1::EndRolloutRequest,
     ) -> Result<Written, ServiceError> {
+        let id = RolloutId(request.id);
         let writer = self.writer("rollout.revert", by);
-        let why = reason_with_author(&writer, reason)?;
+        let why = reason_with_author(&writer, request.reason)?;
         writer
             .commit_and_describe(Command::RolloutRevert { id, why }, |outcome| describe_outcome(id, outcome))
             .await

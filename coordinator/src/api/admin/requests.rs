@@ -5,14 +5,9 @@ use crate::{
     events::StreamStart,
     history::Cursor,
     service::{
-        allowlist::AllowRequest,
-        blocking::{Block, UnblockTarget},
-        decisions::{DecisionQuery, parse_search},
         error::ServiceError,
-        import::{BlocklistImport, EntryDuration, ListEntry},
         past_events::EventQuery,
-        selected::parse_order,
-        text::{self, escape_input, parse_prefix},
+        text::{self, escape_input},
         tokens::TokenRole,
         watch::WatchQuery,
         writer::ChangeContext,
@@ -22,15 +17,11 @@ use bytes::Bytes;
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
     content::WantedContent,
-    decision::{DecisionId, Ports, Verb},
     identity::{Role, is_name},
-    kind::Kind,
-    net::Prefix,
     time::Timestamp,
 };
 use netguard_daemon::telemetry::TRACEPARENT;
 use netguard_intel::MAX_FEED_BYTES;
-use netguard_ledger::MAX_UNBLOCK;
 use netguard_proto::{
     REQUEST_ID_METADATA,
     change::ChangeMetadata,
@@ -108,144 +99,6 @@ pub(super) fn split<T: ChangeMetadata>(request: Request<T>) -> Result<(ChangeCon
     Ok((ChangeContext { caller, request_id, traceparent }, request))
 }
 
-/// Returns a duration, or `None` for 0, which stands for the default.
-pub(super) fn seconds(seconds: u64) -> Option<u64> {
-    (seconds > 0).then_some(seconds)
-}
-
-/// Converts the verb of a block, which is [`Verb::Block`] unless the client names one.
-fn block_verb(verb: i32) -> Result<Verb, ServiceError> {
-    if verb == 0 { Ok(Verb::Block) } else { Ok(convert::verb(verb)?) }
-}
-
-fn parse_ports(text: &str) -> Result<Option<Ports>, ServiceError> {
-    let ports = (!text.is_empty()).then(|| text.parse::<Ports>());
-    ports.transpose().map_err(|error| ServiceError::invalid(error.to_string()))
-}
-
-impl TryFrom<v1::BlockRequest> for Block {
-    type Error = ServiceError;
-
-    fn try_from(request: v1::BlockRequest) -> Result<Self, ServiceError> {
-        Ok(Self {
-            ports: parse_ports(&request.ports)?,
-            prefix: parse_prefix(&request.prefix)?,
-            verb: block_verb(request.verb)?,
-            ttl_seconds: seconds(request.ttl_seconds),
-            reason: request.reason,
-            canary: request.canary,
-        })
-    }
-}
-
-/// Returns what to unblock: `what`, and the decisions with the ids in `also`.
-pub(super) fn unblock_target(
-    what: &str,
-    imported_for: Option<String>,
-    also: &[String],
-) -> Result<UnblockTarget, ServiceError> {
-    if !also.is_empty() {
-        if imported_for.is_some() || also.len() >= MAX_UNBLOCK {
-            return Err(ServiceError::invalid(format!(
-                "`also` takes fewer than {MAX_UNBLOCK} ids, and no imported_for beside it"
-            )));
-        }
-        let parse_id = |text: &str| {
-            let invalid = |_| ServiceError::invalid(format!("`{}` is no decision id", escape_input(text)));
-            text.parse::<DecisionId>().map_err(invalid)
-        };
-        let others = also.iter().map(|id| parse_id(id)).collect::<Result<_, _>>()?;
-        return Ok(UnblockTarget::Decisions(parse_id(what)?, others));
-    }
-    match (what.parse::<DecisionId>(), imported_for) {
-        (Ok(id), Some(imported_for)) => Ok(UnblockTarget::ImportedClaim(id, imported_for)),
-        (Ok(id), None) => Ok(UnblockTarget::Decision(id)),
-        (Err(_), imported_for) => {
-            let prefix = parse_prefix(what)?;
-            if imported_for.is_some() {
-                return Err(ServiceError::invalid("imported_for needs a decision id in `what`"));
-            }
-            Ok(UnblockTarget::Sources(prefix))
-        }
-    }
-}
-
-impl TryFrom<v1::ListDecisionsRequest> for DecisionQuery {
-    type Error = ServiceError;
-
-    fn try_from(request: v1::ListDecisionsRequest) -> Result<Self, ServiceError> {
-        let after = match request.page.as_str() {
-            "" => None,
-            page => Some(page.parse().map_err(|_| text::not_a_page(page))?),
-        };
-        let given = |text: String| Some(text).filter(|text| !text.is_empty());
-        let order = parse_order(&request);
-        Ok(Self {
-            overlapping: request.overlapping.map(Prefix::try_from).transpose()?,
-            verb: (request.verb != 0).then(|| convert::verb(request.verb)).transpose()?,
-            origin: (request.origin != 0).then(|| convert::origin(request.origin)).transpose()?,
-            without_simulated: request.without_simulated,
-            kind: given(request.kind),
-            sensor: given(request.sensor),
-            search: parse_search(&request.search)?,
-            limit: request.limit,
-            after,
-            newest: request.newest,
-            with_total: request.with_total,
-            only: request.only.unwrap_or_default().try_into()?,
-            order,
-            ascending: request.ascending,
-            group_lists: request.group_lists,
-            by_source: request.by_source,
-            ..Self::default()
-        })
-    }
-}
-
-impl From<v1::AllowlistEntry> for AllowRequest {
-    fn from(entry: v1::AllowlistEntry) -> Self {
-        let v1::AllowlistEntry { prefix, reason, expires_at, never_block, .. } = entry;
-        Self { prefix, reason, expires_at, never_block }
-    }
-}
-
-impl TryFrom<v1::ImportRequest> for BlocklistImport {
-    type Error = ServiceError;
-
-    fn try_from(request: v1::ImportRequest) -> Result<Self, ServiceError> {
-        let kind = match request.kind.as_str() {
-            "" => None,
-            name => Some(name.parse::<Kind>().map_err(|_| {
-                ServiceError::invalid(format!(
-                    "`{}` is not a detection kind; docs/reference/detection.md lists them",
-                    escape_input(name)
-                ))
-            })?),
-        };
-        Ok(Self {
-            verb: block_verb(request.verb)?,
-            ports: parse_ports(&request.ports)?,
-            kind,
-            ttl_seconds: seconds(request.ttl_seconds),
-            reason: request.reason,
-            dry_run: request.dry_run,
-            list_entries: usize::try_from(request.list_entries).unwrap_or(usize::MAX),
-            entries: request.entries.into_iter().map(ListEntry::from).collect(),
-        })
-    }
-}
-
-impl From<v1::ImportEntry> for ListEntry {
-    fn from(entry: v1::ImportEntry) -> Self {
-        let duration = match entry.ttl_seconds {
-            _ if entry.longest => EntryDuration::Longest,
-            0 => EntryDuration::OfRequest,
-            seconds => EntryDuration::Seconds(seconds),
-        };
-        Self { prefix: entry.prefix, duration, reason: entry.reason }
-    }
-}
-
 /// Reads which events a client wants. A cursor takes precedence over a period.
 pub(super) fn watch_query(request: v1::WatchRequest) -> Result<WatchQuery, ServiceError> {
     let v1::WatchRequest { after, types, since_seconds, until_now } = request;
@@ -319,48 +172,4 @@ fn name_of(agent: &str, id: String) -> Result<String, ServiceError> {
         return Ok(id);
     }
     Err(ServiceError::invalid(format!("`{}` is not a valid {agent} id", escape_input(&id))))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use netguard_proto::error::ErrorKind;
-
-    #[test]
-    fn bad_filters_of_decisions_are_refused() {
-        for bad in [
-            v1::ListDecisionsRequest { page: "x".into(), ..Default::default() },
-            v1::ListDecisionsRequest { search: "x".repeat(1_000), ..Default::default() },
-            v1::ListDecisionsRequest { verb: 99, ..Default::default() },
-            v1::ListDecisionsRequest {
-                overlapping: Some(v1::Prefix { address: vec![1, 2, 3], length: 8 }),
-                ..Default::default()
-            },
-        ] {
-            assert_eq!(DecisionQuery::try_from(bad).unwrap_err().kind(), ErrorKind::Invalid);
-        }
-    }
-
-    #[test]
-    fn only_a_decision_can_lose_an_imported_claim() {
-        let id = format!("{:032x}", 7);
-        let reason = || Some("daily list".to_owned());
-        assert!(matches!(unblock_target(&id, reason(), &[]), Ok(UnblockTarget::ImportedClaim(..))));
-        assert!(matches!(unblock_target(&id, None, &[]), Ok(UnblockTarget::Decision(_))));
-        assert!(matches!(unblock_target("192.0.2.1", None, &[]), Ok(UnblockTarget::Sources(_))));
-        assert!(unblock_target("192.0.2.1", reason(), &[]).is_err());
-    }
-
-    #[test]
-    fn only_ids_can_be_lifted_together() {
-        let id = format!("{:032x}", 7);
-        let also = std::slice::from_ref(&id);
-        assert!(
-            matches!(unblock_target(&id, None, also), Ok(UnblockTarget::Decisions(_, others)) if others.len() == 1)
-        );
-        assert!(unblock_target("192.0.2.1", None, also).is_err());
-        assert!(unblock_target(&id, None, &["192.0.2.1".to_owned()]).is_err());
-        assert!(unblock_target(&id, Some("daily list".to_owned()), also).is_err());
-        assert!(unblock_target(&id, None, &vec![id.clone(); MAX_UNBLOCK]).is_err());
-    }
 }

@@ -8,21 +8,15 @@ use crate::{
     service::{
         admins::AdminList,
         agents::AgentList,
-        allowlist::{AllowlistPage, ListedEntry, Protection},
-        allowlist_import::AllowlistImportResult,
         audit::{AuditPage, ChainedPage},
         authorities::AuthorityStatus,
         bouncers::ListedBouncer,
         content::{ContentList, ListedContent, SensorContent},
-        decisions::{DecisionPage, ListInForce, ListedDecision},
-        explain::{ExplainedDecision, Explanation},
         flows::FlowList,
         host_logs::HostLog,
-        import::{ImportResult, RefusedEntry},
         outputs::{ListedOutput, OutputList},
         policy::PolicyDocument,
         registry::PrunedAgents,
-        rollouts::{ListedRollout, RolloutList},
         status::{ClusterStatus, CoordinatorStatus},
         to_u32,
         tokens::NewToken,
@@ -40,156 +34,12 @@ impl From<Written> for v1::WriteResponse {
     }
 }
 
-impl From<ListedDecision> for v1::Decision {
-    fn from(listed: ListedDecision) -> Self {
-        Self {
-            held_by_rollout: listed.held_by.map_or(0, |rollout| rollout.0),
-            witness: listed.witness.unwrap_or_default(),
-            holes: listed.holes.iter().map(ToString::to_string).collect(),
-            claims: listed.claims.into_iter().map(Into::into).collect(),
-            ..listed.decision.into()
-        }
-    }
-}
-
-impl From<DecisionPage> for v1::ListDecisionsResponse {
-    fn from(page: DecisionPage) -> Self {
-        Self {
-            decisions: page.decisions.into_iter().map(Into::into).collect(),
-            revision: page.revision,
-            next_page: page.next.map_or_else(String::new, |last| last.to_string()),
-            stopped: page.stopped.into_iter().map(Into::into).collect(),
-            total: page.total.map(|total| total as u64),
-            floods: page.floods as u64,
-            period: None,
-            lists: page.lists.into_iter().map(Into::into).collect(),
-            notes: page.note.into_iter().collect(),
-        }
-    }
-}
-
-impl From<ListInForce> for v1::ImportedList {
-    fn from(ListInForce { name, at, decisions }: ListInForce) -> Self {
-        Self { name, actor: String::new(), at: at.as_micros(), decisions }
-    }
-}
-
 /// Converts past events.
 pub(super) fn write_events(found: &FoundEvents) -> v1::ListEventsResponse {
     v1::ListEventsResponse {
         events: found.events.iter().map(WatchedEvent::to_wire).collect(),
         next_page: found.next.as_ref().map(ToString::to_string).unwrap_or_default(),
         searched_to: wire_time(found.searched_to),
-    }
-}
-
-impl From<ExplainedDecision> for v1::ExplainedDecision {
-    fn from(explained: ExplainedDecision) -> Self {
-        Self {
-            decision: Some(explained.decision.into()),
-            active: explained.active,
-            other_hosts: explained.other_hosts,
-            hosts: explained.hosts.into_iter().map(Into::into).collect(),
-            techniques: explained.techniques,
-            because: explained.because,
-            changed_at: Some(wire_time(explained.changed_at)),
-        }
-    }
-}
-
-impl From<Explanation> for v1::Explanation {
-    fn from(explanation: Explanation) -> Self {
-        let Explanation {
-            decisions,
-            notes,
-            scores,
-            balances,
-            revision,
-            location,
-            listings,
-            never_blocked,
-            refused_by,
-        } = explanation;
-        let location = (!location.is_empty()).then(|| location.into());
-        Self {
-            decisions: decisions.into_iter().map(Into::into).collect(),
-            notes,
-            scores,
-            balances,
-            revision,
-            location,
-            locations: None,
-            listings,
-            never_blocked,
-            refused_by,
-        }
-    }
-}
-
-impl From<ListedEntry> for v1::AllowlistEntry {
-    fn from(entry: ListedEntry) -> Self {
-        Self {
-            prefix: entry.prefix,
-            reason: entry.reason,
-            expires_at: wire_time(entry.expires_at),
-            added_by: entry.added_by,
-            added_at: wire_time(entry.added_at),
-            never_block: entry.added_at.is_none(),
-            wide: false,
-        }
-    }
-}
-
-impl From<AllowlistPage> for v1::ListAllowlistResponse {
-    fn from(page: AllowlistPage) -> Self {
-        Self {
-            entries: page.entries.into_iter().map(Into::into).collect(),
-            revision: page.revision,
-            next_page: page.next.map_or_else(String::new, |last| last.to_string()),
-        }
-    }
-}
-
-impl From<Protection> for v1::CheckAllowlistResponse {
-    fn from(protection: Protection) -> Self {
-        Self { allowed: protection.is_protected, because: protection.because }
-    }
-}
-
-impl From<RefusedEntry> for v1::ImportRefusal {
-    fn from(refused: RefusedEntry) -> Self {
-        Self { place: refused.place, why: refused.why }
-    }
-}
-
-impl From<AllowlistImportResult> for v1::ImportAllowlistResponse {
-    fn from(result: AllowlistImportResult) -> Self {
-        Self {
-            revision: result.revision,
-            added: result.added,
-            unchanged: result.unchanged,
-            refused: result.refused.into_iter().map(Into::into).collect(),
-            lifted: result.lifted,
-        }
-    }
-}
-
-impl From<ImportResult> for v1::ImportResponse {
-    fn from(result: ImportResult) -> Self {
-        let (first_end, last_end) = result.ends.unzip();
-        Self {
-            revision: result.revision,
-            made: result.made,
-            prolonged: result.prolonged,
-            unchanged: result.unchanged,
-            refused: result.refused.into_iter().map(Into::into).collect(),
-            first_end: wire_time(first_end),
-            last_end: wire_time(last_end),
-            shortened: result.shortened,
-            max_ttl_seconds: result.max_ttl_seconds,
-            room: Some(result.room as u64),
-            without_room: result.without_room,
-        }
     }
 }
 
@@ -251,19 +101,6 @@ impl From<ListedBouncer> for v1::Bouncer {
             address,
             version,
         }
-    }
-}
-
-impl From<ListedRollout> for v1::Rollout {
-    fn from(listed: ListedRollout) -> Self {
-        let reports = listed.reports.into_iter().map(|(responder, report)| (responder, report.into()));
-        Self { reports: reports.collect(), ..(&listed.rollout).into() }
-    }
-}
-
-impl From<RolloutList> for v1::ListRolloutsResponse {
-    fn from(list: RolloutList) -> Self {
-        Self { rollouts: list.rollouts.into_iter().map(Into::into).collect(), revision: list.revision }
     }
 }
 
@@ -464,54 +301,5 @@ impl From<ClusterStatus> for v1::Status {
             cluster_version: status.cluster_version.into(),
             locations: None,
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use netguard_core::{
-        decision::{Decision, DecisionId, Origin, Proof, Score, Target, Verb},
-        kind::Kind,
-        time::Timestamp,
-        trace::TraceParent,
-    };
-    use prost::Message as _;
-
-    /// The service estimates how many bytes a decision takes, so that a page fits into a message.
-    #[test]
-    fn a_page_of_decisions_fits_into_a_message() {
-        let decision = Decision {
-            id: DecisionId(u128::MAX),
-            verb: Verb::Block,
-            target: Target::Source("2001:db8::1".parse().unwrap()),
-            origin: Origin::Detector,
-            kinds: vec![Kind::PortScan, Kind::BruteForce],
-            score: Score::default(),
-            proof: Proof::Handshake,
-            sensors: vec!["web-1".into(); 16],
-            sample_flows: vec!["1:wCb3OG7yAFWelaUydu0D+125CLM=".into(); 4],
-            reason: "x".repeat(100),
-            created_at: Timestamp::MAX_SANE,
-            expires_at: Timestamp::MAX_SANE,
-            revision: u64::MAX,
-            trace: TraceParent::parse("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"),
-            simulated_because: None,
-            first_packet_at: Some(Timestamp::MAX_SANE),
-            threshold_at: Some(Timestamp::MAX_SANE),
-            service: None,
-            behaviour: None,
-        };
-        let listed =
-            ListedDecision { holes: Vec::new(), decision, held_by: None, witness: None, claims: Vec::new() };
-        let estimated = listed.message_bytes();
-        let page = DecisionPage { decisions: vec![listed], ..DecisionPage::default() };
-        let response = v1::ListDecisionsResponse::from(page);
-        let encoded = response.encoded_len();
-        assert!(encoded <= estimated, "{encoded} bytes, estimated {estimated}");
-
-        // Every front end gets the same JSON from it.
-        let listed = netguard_proto::json::Blocklist::from(response).decisions.remove(0);
-        assert_eq!((listed.target.as_str(), listed.proof, listed.score), ("2001:db8::1", "handshake", 0.0));
     }
 }

@@ -3,12 +3,19 @@
 //! Invariant: a page continues after the last entry of the previous one, so that no entry is left out when others
 //! are added or removed between two requests.
 
-use super::super::{Service, decisions::MAX_PAGE_BYTES, error::ServiceError, text};
+use super::super::{
+    Service,
+    decisions::MAX_PAGE_BYTES,
+    error::ServiceError,
+    text::{self, given},
+};
+use crate::caller::Caller;
 use netguard_core::{
     net::{NeverBlockEntry, Prefix, builtin_never_block},
     time::Timestamp,
 };
 use netguard_ledger::{AllowedName, AllowlistEntry, Ledger};
+use netguard_proto::{convert::wire_time, v1};
 use std::{fmt, str::FromStr};
 
 /// The most entries on a page.
@@ -168,8 +175,37 @@ fn page(ledger: &Ledger, start: Option<&EntryKey>, limit: u32) -> AllowlistPage 
 
 impl Service {
     /// Returns a page of at most `limit` entries; 0 stands for the whole rest of the list.
-    pub(crate) fn allowlist(&self, start: Option<&EntryKey>, limit: u32) -> AllowlistPage {
-        page(&self.ledger(), start, limit)
+    pub(crate) async fn list_allowlist(
+        &self,
+        _: &Caller,
+        request: v1::ListAllowlistRequest,
+    ) -> Result<AllowlistPage, ServiceError> {
+        let start = given(request.page).map(|page| page.parse::<EntryKey>()).transpose()?;
+        Ok(page(&self.ledger(), start.as_ref(), request.limit))
+    }
+}
+
+impl From<ListedEntry> for v1::AllowlistEntry {
+    fn from(entry: ListedEntry) -> Self {
+        Self {
+            prefix: entry.prefix,
+            reason: entry.reason,
+            expires_at: wire_time(entry.expires_at),
+            added_by: entry.added_by,
+            added_at: wire_time(entry.added_at),
+            never_block: entry.added_at.is_none(),
+            wide: false,
+        }
+    }
+}
+
+impl From<AllowlistPage> for v1::ListAllowlistResponse {
+    fn from(page: AllowlistPage) -> Self {
+        Self {
+            entries: page.entries.into_iter().map(Into::into).collect(),
+            revision: page.revision,
+            next_page: page.next.map_or_else(String::new, |last| last.to_string()),
+        }
     }
 }
 
