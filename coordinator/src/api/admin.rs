@@ -148,13 +148,8 @@ impl admin_service_server::AdminService for Admin {
     forward!(label_host(LabelHostRequest) -> WriteResponse);
     forward!(remove_coordinator(RemoveCoordinatorRequest { id }) -> WriteResponse);
     forward!(upgrade_cluster(UpgradeClusterRequest {}) -> WriteResponse);
-    forward!(expect_peer(ExpectPeerRequest) -> WriteResponse);
     forward!(remove_bouncer(RemoveBouncerRequest { name }) -> WriteResponse);
     forward!(prune_agents(PruneAgentsRequest { dry_run }) -> PruneAgentsResponse);
-    forward!(promote_content(ChangeContentRequest { name, reason }) -> WriteResponse);
-    forward!(roll_back_content(ChangeContentRequest { name, reason }) -> WriteResponse);
-    forward!(set_feed(SetFeedRequest) -> WriteResponse);
-    forward!(change_feed(ChangeFeedRequest) -> WriteResponse);
     forward!(train_model(TrainModelRequest { seed }) -> WriteResponse);
     forward!(activate_model(ActivateModelRequest { version }) -> WriteResponse);
     forward!(switch_models(SwitchModelsRequest { on }) -> WriteResponse);
@@ -185,6 +180,21 @@ impl admin_service_server::AdminService for Admin {
     forward!(read check_allowlist(CheckAllowlistRequest) -> CheckAllowlistResponse);
     forward!(read list_allowlist(ListAllowlistRequest) -> ListAllowlistResponse);
     forward!(change import_allowlist(ImportAllowlistRequest) -> ImportAllowlistResponse);
+    forward!(read get_policy(GetPolicyRequest) -> PolicyDocument);
+    forward!(change apply_policy(ApplyPolicyRequest) -> WriteResponse);
+    forward!(read get_access(GetAccessRequest) -> AccessOverview);
+    forward!(change accept_ranges(AcceptRangesRequest) -> WriteResponse);
+    forward!(read list_suspects(ListSuspectsRequest) -> Suspects);
+    forward!(change expect_peer(ExpectPeerRequest) -> WriteResponse);
+    forward!(read list_contents(ListContentsRequest) -> ListContentsResponse);
+    forward!(change promote_content(ChangeContentRequest) -> WriteResponse);
+    forward!(change roll_back_content(ChangeContentRequest) -> WriteResponse);
+    forward!(change remove_content(ChangeContentRequest) -> WriteResponse);
+    forward!(change set_feed(SetFeedRequest) -> WriteResponse);
+    forward!(change change_feed(ChangeFeedRequest) -> WriteResponse);
+    forward!(read list_feeds(ListFeedsRequest) -> ListFeedsResponse);
+    forward!(read list_indicators(ListIndicatorsRequest) -> ListIndicatorsResponse);
+    forward!(read list_campaigns(ListCampaignsRequest) -> ListCampaignsResponse);
 
     async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
         let freshness = self.freshness(&request).await;
@@ -219,25 +229,8 @@ impl admin_service_server::AdminService for Admin {
         Ok(Response::new(Box::pin(events)))
     }
 
-    async fn get_policy(&self, request: Request<GetPolicyRequest>) -> RpcResult<PolicyDocument> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.policy(request.get_ref().version)?)
-    }
-
-    async fn apply_policy(&self, request: Request<ApplyPolicyRequest>) -> RpcResult<WriteResponse> {
-        let (by, ApplyPolicyRequest { yaml, base_version, dry_run }) = split(request)?;
-        written(self.service.apply_policy(by, &yaml, base_version, dry_run).await)
-    }
-
     async fn test_policy(&self, request: Request<TestPolicyRequest>) -> RpcResult<TestPolicyResponse> {
-        let TestPolicyRequest { yaml, since_seconds, recording } = request.into_inner();
-        let notes = self.service.test_access(&yaml, since_seconds).await?;
-        let preview = if recording.is_empty() {
-            self.service.preview_policy(yaml, since_seconds).await
-        } else {
-            self.service.preview_policy_on(&yaml, recording.into()).await
-        };
-        Ok(Response::new(TestPolicyResponse { notes, ..preview?.into() }))
+        Ok(Response::new(self.service.test_policy(request.into_inner()).await?))
     }
 
     async fn list_agents(&self, request: Request<ListAgentsRequest>) -> RpcResult<ListAgentsResponse> {
@@ -297,21 +290,6 @@ impl admin_service_server::AdminService for Admin {
         let (by, request) = split(request)?;
         let new = NewMember::parse(request.id, &request.peer_address, &request.agent_address)?;
         written(self.service.replace_coordinator(by, request.replaced, new, request.force).await)
-    }
-
-    async fn get_access(&self, request: Request<GetAccessRequest>) -> RpcResult<AccessOverview> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.access().await)
-    }
-
-    async fn accept_ranges(&self, request: Request<AcceptRangesRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.accept_ranges(by, &request.source).await)
-    }
-
-    async fn list_suspects(&self, request: Request<ListSuspectsRequest>) -> RpcResult<Suspects> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.suspects(request.into_inner().host).await?)
     }
 
     async fn add_bouncer(&self, request: Request<AddBouncerRequest>) -> RpcResult<AddBouncerResponse> {
@@ -416,45 +394,9 @@ impl admin_service_server::AdminService for Admin {
         self.service.content().read(request.get_ref()).await.map(Response::new)
     }
 
-    async fn list_contents(&self, request: Request<ListContentsRequest>) -> RpcResult<ListContentsResponse> {
-        let freshness = self.freshness(&request).await;
-        let name = Some(request.get_ref().name.as_str()).filter(|name| !name.is_empty());
-        read(freshness, self.service.contents(name, request.get_ref().limit as usize).await?)
-    }
-
-    async fn remove_content(&self, request: Request<ChangeContentRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeContentRequest { name, .. }) = split(request)?;
-        written(self.service.remove_content(by, name).await)
-    }
-
-    async fn list_feeds(&self, request: Request<ListFeedsRequest>) -> RpcResult<ListFeedsResponse> {
-        let freshness = self.freshness(&request).await;
-        let (mut listed, redaction) =
-            (self.service.feeds(&request.get_ref().name).await?, self.redaction(&request));
-        let settings = listed.feeds.iter_mut().flat_map(|feed| &mut feed.settings);
-        settings.flat_map(|settings| &mut settings.urls).for_each(|url| redaction.url(url));
-        read(freshness, listed)
-    }
-
     async fn upload_feed(&self, request: Request<Streaming<UploadFeedRequest>>) -> RpcResult<WriteResponse> {
         let (by, messages) = split(request)?;
         written(self.service.set_feed(by, requests::uploaded_feed(messages).await?).await)
-    }
-
-    async fn list_indicators(
-        &self,
-        request: Request<ListIndicatorsRequest>,
-    ) -> RpcResult<ListIndicatorsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.indicators(request.into_inner()).await?)
-    }
-
-    async fn list_campaigns(
-        &self,
-        request: Request<ListCampaignsRequest>,
-    ) -> RpcResult<ListCampaignsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.campaigns(request.into_inner()).await?)
     }
 
     async fn list_models(&self, request: Request<ListModelsRequest>) -> RpcResult<ListModelsResponse> {
@@ -515,7 +457,7 @@ impl admin_service_server::AdminService for Admin {
         &self,
         request: Request<ListSharedBlocksRequest>,
     ) -> RpcResult<ListSharedBlocksResponse> {
-        Ok(Response::new(self.service.shared_blocks(request.into_inner()).await?))
+        Ok(Response::new(self.service.list_shared_blocks(request.into_inner()).await?))
     }
 
     async fn list_outputs(&self, request: Request<ListOutputsRequest>) -> RpcResult<ListOutputsResponse> {

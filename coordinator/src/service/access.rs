@@ -12,6 +12,7 @@ use crate::{
         trials::report_on,
         websites::{self, Websites},
     },
+    caller::Caller,
     conditions::of_components,
     enforcement::push::applies_to,
 };
@@ -30,7 +31,11 @@ use std::net::IpAddr;
 const ENOUGH_REQUESTS: u64 = 1_000;
 
 impl Service {
-    pub(crate) async fn access(&self) -> v1::AccessOverview {
+    pub(crate) async fn get_access(
+        &self,
+        _: &Caller,
+        _: v1::GetAccessRequest,
+    ) -> Result<v1::AccessOverview, ServiceError> {
         let (ledger, agents, consensus) =
             (self.ledger(), self.shared.pipeline.agents(), &self.shared.consensus);
         let (policy, role) = (ledger.policy(), Role::Responder.name());
@@ -94,7 +99,7 @@ impl Service {
         let fronts =
             policy.ranges.union(&policy.trusted.fronts).prefixes().map(|it| it.to_string()).collect();
         let front_names = policy.trusted.fronts.iter().map(ToString::to_string).collect();
-        v1::AccessOverview {
+        Ok(v1::AccessOverview {
             rules,
             sites,
             lists: lists.collect(),
@@ -102,7 +107,7 @@ impl Service {
             notes,
             front_names,
             websites: websites.rows(),
-        }
+        })
     }
 
     /// Returns the access rules that apply to an address, and the sites at which a block does not.
@@ -128,8 +133,9 @@ impl Service {
     pub(crate) async fn accept_ranges(
         &self,
         by: ChangeContext,
-        source: &str,
+        request: v1::AcceptRangesRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::AcceptRangesRequest { source } = request;
         let command =
             AccessCommand::AcceptRanges { source: source.parse::<Source>().map_err(ServiceError::invalid)? };
         self.writer("access.accept", by)

@@ -1,6 +1,6 @@
 //! Checks the lists and locations that a new policy names, and finds the real clients that its rules would refuse.
 
-use super::{Service, error::ServiceError, policy_file::parse_policy};
+use super::{Service, error::ServiceError};
 use crate::{
     access::{
         conditions::advise_on_crawlers,
@@ -71,10 +71,6 @@ fn advice(name: &str, rule: &AccessRule) -> Vec<String> {
 }
 
 impl Service {
-    pub(crate) async fn test_access(&self, yaml: &str, seconds: u64) -> Result<Vec<String>, ServiceError> {
-        self.preview_access(self.ledger().complete_policy(parse_policy(yaml)?), seconds).await
-    }
-
     /// Returns what an owner should know about the new and changed rules of a policy, or about all for a period of `seconds`.
     ///
     /// Errors: a list or location is not known, or the database is too old.

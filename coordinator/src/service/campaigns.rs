@@ -7,6 +7,7 @@ use super::{
     past_query::{PastView, time, write_location},
     text,
 };
+use crate::caller::Caller;
 use netguard_cluster::wall_clock::now;
 use netguard_core::{event::EventTarget, feed::Listing, kind::Kind};
 use netguard_intel::campaigns::{Activity, Campaign};
@@ -87,8 +88,9 @@ impl Service {
     /// Returns the campaigns with the most sources, or one by its id.
     ///
     /// Errors: there is no such campaign.
-    pub(crate) async fn campaigns(
+    pub(crate) async fn list_campaigns(
         &self,
+        _: &Caller,
         request: v1::ListCampaignsRequest,
     ) -> Result<v1::ListCampaignsResponse, ServiceError> {
         let service = self.clone();

@@ -1,12 +1,17 @@
 //! Adds, lists, promotes, rolls back and removes content for sensors.
 
+mod message;
+
 use super::{
     Service,
     error::ServiceError,
     rollouts::reason_with_author,
     writer::{ChangeContext, Written},
 };
-use crate::content::{MAX_PROBLEM, PackType, UnusablePack, check_pack, problems_beside_others, problems_of};
+use crate::{
+    caller::Caller,
+    content::{MAX_PROBLEM, PackType, UnusablePack, check_pack, problems_beside_others, problems_of},
+};
 use bytes::Bytes;
 use netguard_core::{
     content::{LOG_RULES, UsedContent, WEB_PATTERNS, WantedContent},
@@ -14,8 +19,8 @@ use netguard_core::{
     logs::LogStatus,
 };
 use netguard_daemon::blobs::{BlobError, BlobId};
-use netguard_ledger::{Command, ContentCommand, ContentItem, Outcome, Refusal};
-use netguard_proto::{convert::AgentStatus, error::ErrorKind};
+use netguard_ledger::{Command, ContentCommand, ContentItem, MAX_CONTENT_TOTAL, Outcome, Refusal};
+use netguard_proto::{convert::AgentStatus, error::ErrorKind, v1};
 use netguard_rules::logs::Problem;
 use std::collections::BTreeMap;
 use tokio_stream::{Stream, StreamExt as _};
@@ -48,13 +53,6 @@ pub(crate) struct SensorContent {
     pub(crate) used: Option<UsedContent>,
     /// False for a sensor of version 0.1.0.
     pub(crate) reads_content: bool,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ContentList {
-    pub(crate) contents: Vec<ListedContent>,
-    /// The bytes that all versions take on each coordinator.
-    pub(crate) bytes: u64,
 }
 
 impl Service {
@@ -140,11 +138,12 @@ impl Service {
     }
 
     /// Lists all content, or only that with a name and up to `limit` sensors that use it. 0: all.
-    pub(crate) async fn contents(
+    pub(crate) async fn list_contents(
         &self,
-        name: Option<&str>,
-        limit: usize,
-    ) -> Result<ContentList, ServiceError> {
+        _: &Caller,
+        request: v1::ListContentsRequest,
+    ) -> Result<v1::ListContentsResponse, ServiceError> {
+        let name = Some(request.name.as_str()).filter(|name| !name.is_empty());
         let known = self.fleet().await;
         let ledger = self.ledger();
         let items: Vec<&ContentItem> = match name {
@@ -158,9 +157,13 @@ impl Service {
             listed.problems =
                 describe_problems(&problems_of(&ledger, self.shared.pipeline.content(), &listed.item));
             listed.problems.extend(describe_missing_logs(&listed.item.name, &sensors));
-            self.choose_sensors(listed, limit).await;
+            self.choose_sensors(listed, request.limit as usize).await;
         }
-        Ok(ContentList { contents, bytes: ledger.content_digests().values().sum() })
+        Ok(v1::ListContentsResponse {
+            contents: contents.into_iter().map(Into::into).collect(),
+            bytes: ledger.content_digests().values().sum(),
+            max_bytes: MAX_CONTENT_TOTAL,
+        })
     }
 
     /// Keeps up to `limit` sensors, exceptions first, and requests for how long these have used their versions.
@@ -186,9 +189,9 @@ impl Service {
     pub(crate) async fn promote_content(
         &self,
         by: ChangeContext,
-        name: String,
-        reason: String,
+        request: v1::ChangeContentRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::ChangeContentRequest { name, reason } = request;
         let (name, version) = self.newest_in_use(name)?;
         let writer = self.writer("content.promote", by);
         let why = reason_with_author(&writer, reason)?;
@@ -204,9 +207,9 @@ impl Service {
     pub(crate) async fn roll_back_content(
         &self,
         by: ChangeContext,
-        name: String,
-        reason: String,
+        request: v1::ChangeContentRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::ChangeContentRequest { name, reason } = request;
         let (name, version) = self.newest_in_use(name)?;
         let writer = self.writer("content.rollback", by);
         let why = reason_with_author(&writer, reason)?;
@@ -230,8 +233,9 @@ impl Service {
     pub(crate) async fn remove_content(
         &self,
         by: ChangeContext,
-        name: String,
+        request: v1::ChangeContentRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::ChangeContentRequest { name, .. } = request;
         let command = ContentCommand::Remove { name: name.clone() };
         let describe = |_: &Outcome| format!("{name} is removed: no sensor uses it any more");
         self.writer("content.remove", by).commit_and_describe(Command::Content(command), describe).await

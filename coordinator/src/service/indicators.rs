@@ -2,6 +2,7 @@
 
 use super::{Service, error::ServiceError, feeds::find_feed};
 use crate::{
+    caller::Caller,
     conditions::{of_feed, of_unused_sets},
     feeds::settings::{in_catalogue, shown},
 };
@@ -24,7 +25,11 @@ const MAX_LIMIT: u32 = 1_000;
 
 impl Service {
     /// Lists the feed with this name, or all if it is empty.
-    pub(crate) async fn feeds(&self, name: &str) -> Result<v1::ListFeedsResponse, ServiceError> {
+    pub(crate) async fn list_feeds(
+        &self,
+        caller: &Caller,
+        request: v1::ListFeedsRequest,
+    ) -> Result<v1::ListFeedsResponse, ServiceError> {
         let fleet = self.fleet().await;
         let sensors: Vec<&AgentStatus> = fleet.connected_as(Role::Sensor).collect();
         let notes = of_unused_sets(&fleet).map(|it| format!("{}: {}", it.named.concat(), it.condition.what));
@@ -43,8 +48,12 @@ impl Service {
                 strengths.get(&feed.name).copied(),
             )
         };
+        let mut feeds: Vec<_> = select(&self.ledger(), &request.name)?.into_iter().map(write).collect();
+        let redaction = self.redaction(caller);
+        let settings = feeds.iter_mut().flat_map(|feed| &mut feed.settings);
+        settings.flat_map(|settings| &mut settings.urls).for_each(|url| redaction.url(url));
         Ok(v1::ListFeedsResponse {
-            feeds: select(&self.ledger(), name)?.into_iter().map(write).collect(),
+            feeds,
             sensors_connected: u32::try_from(sensors.len()).unwrap_or(u32::MAX),
             notes: notes.collect(),
         })
@@ -57,8 +66,9 @@ impl Service {
     }
 
     /// Lists the entries of enabled feeds.
-    pub(crate) async fn indicators(
+    pub(crate) async fn list_indicators(
         &self,
+        _: &Caller,
         request: v1::ListIndicatorsRequest,
     ) -> Result<v1::ListIndicatorsResponse, ServiceError> {
         let v1::ListIndicatorsRequest { feed, what, limit, mut offset, entry_type } = request;

@@ -7,43 +7,32 @@ use super::{
     policy_file::parse_policy,
     writer::{ChangeContext, Written},
 };
-use crate::{
-    conditions,
-    evidence::policy_preview::{PolicyPreview, PreviewRequest, Recording},
-};
-use netguard_core::{kind::Kind, policy::Policy, rules::RuleSet, time::Timestamp};
+use crate::{caller::Caller, conditions, evidence::policy_preview::PreviewRequest};
+use netguard_core::{policy::Policy, rules::RuleSet};
 use netguard_ledger::{Command, Ledger, Outcome, Refusal};
+use netguard_proto::v1;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// A stored version of the policy.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct PolicyDocument {
-    pub(crate) version: u64,
-    /// The complete policy, as [`Service::apply_policy`] accepts it.
-    pub(crate) yaml: String,
-    pub(crate) applied_by: String,
-    pub(crate) applied_at: Timestamp,
-    /// The kinds that only report even in the mode `enforce`.
-    pub(crate) reporting_kinds: Vec<Kind>,
-}
-
 impl Service {
     /// Returns a stored version of the policy; 0 stands for the current one.
-    pub(crate) fn policy(&self, version: u64) -> Result<PolicyDocument, ServiceError> {
-        document(&self.ledger(), &self.shared.pipeline.rules(), version)
+    pub(crate) async fn get_policy(
+        &self,
+        _: &Caller,
+        request: v1::GetPolicyRequest,
+    ) -> Result<v1::PolicyDocument, ServiceError> {
+        document(&self.ledger(), &self.shared.pipeline.rules(), request.version)
     }
 
     /// Replaces the policy, if `base_version` is the current one or 0. A dry run only checks it and lists the changes.
     pub(crate) async fn apply_policy(
         &self,
         by: ChangeContext,
-        yaml: &str,
-        base_version: u64,
-        dry_run: bool,
+        request: v1::ApplyPolicyRequest,
     ) -> Result<Written, ServiceError> {
-        netguard_client::policy::refuse_empty("the policy", yaml).map_err(ServiceError::invalid)?;
-        let policy = parse_policy(yaml)?;
+        let v1::ApplyPolicyRequest { yaml, base_version, dry_run } = request;
+        netguard_client::policy::refuse_empty("the policy", &yaml).map_err(ServiceError::invalid)?;
+        let policy = parse_policy(&yaml)?;
         let ledger = self.ledger();
         let changes = changes(ledger.policy(), &policy);
         let summary = if changes.is_empty() { "nothing changes".to_owned() } else { changes.join("\n") };
@@ -74,30 +63,25 @@ impl Service {
         Ok(Written { notes, ..written })
     }
 
-    /// Returns what another policy would decide on the evidence of the last `period_seconds`, or on what judges
-    /// have in memory if that is 0.
-    pub(crate) async fn preview_policy(
+    /// Returns what another policy would decide: on a recording, on the evidence of the last `since_seconds`, or on what
+    /// judges have in memory if that is 0.
+    pub(crate) async fn test_policy(
         &self,
-        yaml: String,
-        period_seconds: u64,
-    ) -> Result<PolicyPreview, ServiceError> {
-        let policy = self.ledger().complete_policy(parse_policy(&yaml)?);
-        let request = PreviewRequest { policy, period_seconds };
-        Ok(self.shared.pipeline.preview_policy(yaml, request).await?)
-    }
-
-    /// Returns what another policy would decide on a recording, compared with the policy in force.
-    pub(crate) async fn preview_policy_on(
-        &self,
-        yaml: &str,
-        recording: Recording,
-    ) -> Result<PolicyPreview, ServiceError> {
-        let policy = self.ledger().complete_policy(parse_policy(yaml)?);
-        Ok(self.shared.pipeline.preview_policy_on(policy, recording).await?)
+        request: v1::TestPolicyRequest,
+    ) -> Result<v1::TestPolicyResponse, ServiceError> {
+        let v1::TestPolicyRequest { yaml, since_seconds, recording } = request;
+        let (policy, pipeline) = (self.ledger().complete_policy(parse_policy(&yaml)?), &self.shared.pipeline);
+        let notes = self.preview_access(policy.clone(), since_seconds).await?;
+        let preview = if recording.is_empty() {
+            pipeline.preview_policy(yaml, PreviewRequest { policy, period_seconds: since_seconds }).await?
+        } else {
+            pipeline.preview_policy_on(policy, recording.into()).await?
+        };
+        Ok(v1::TestPolicyResponse { notes, ..preview.into() })
     }
 }
 
-fn document(ledger: &Ledger, rules: &RuleSet, version: u64) -> Result<PolicyDocument, ServiceError> {
+fn document(ledger: &Ledger, rules: &RuleSet, version: u64) -> Result<v1::PolicyDocument, ServiceError> {
     let wanted = if version == 0 { ledger.policy_version() } else { version };
     let applied = ledger.policy_versions().find(|known| known.version == wanted).ok_or_else(|| {
         let kept: Vec<u64> = ledger.policy_versions().map(|known| known.version).collect();
@@ -109,12 +93,15 @@ fn document(ledger: &Ledger, rules: &RuleSet, version: u64) -> Result<PolicyDocu
     })?;
     let policy = ledger.complete_policy(applied.policy.clone());
     let comment = mode_notes::comment(&policy, rules);
-    Ok(PolicyDocument {
+    Ok(v1::PolicyDocument {
         yaml: write_policy(&applied.policy)? + comment.as_str(),
         version: applied.version,
         applied_by: applied.applied_by.clone(),
-        applied_at: applied.applied_at,
-        reporting_kinds: mode_notes::reporting_kinds(&policy, rules),
+        applied_at: applied.applied_at.as_micros(),
+        reporting_kinds: mode_notes::reporting_kinds(&policy, rules)
+            .iter()
+            .map(ToString::to_string)
+            .collect(),
     })
 }
 

@@ -65,7 +65,7 @@ impl Service {
     /// Returns a page of the shared blocks, oldest first.
     ///
     /// Errors: the request has too many values, or changes after its time are missing.
-    pub(crate) async fn shared_blocks(
+    pub(crate) async fn list_shared_blocks(
         &self,
         request: ListSharedBlocksRequest,
     ) -> Result<ListSharedBlocksResponse, ServiceError> {

@@ -5,7 +5,7 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use crate::single_host;
+use crate::{caller::Caller, single_host};
 use netguard_cluster::wall_clock;
 use netguard_core::{identity::Role, sign::Sign, time::Timestamp};
 use netguard_ledger::{Command, Ledger, Outcome};
@@ -17,7 +17,12 @@ const MAX_LISTED: usize = 100;
 const MAX_NAMED: usize = 5;
 
 impl Service {
-    pub(crate) async fn suspects(&self, host: String) -> Result<v1::Suspects, ServiceError> {
+    pub(crate) async fn list_suspects(
+        &self,
+        _: &Caller,
+        request: v1::ListSuspectsRequest,
+    ) -> Result<v1::Suspects, ServiceError> {
+        let v1::ListSuspectsRequest { host } = request;
         let ledger = self.ledger();
         let host = single_host::resolve(&ledger, host);
         let is_known =

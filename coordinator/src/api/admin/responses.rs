@@ -11,11 +11,9 @@ use crate::{
         audit::{AuditPage, ChainedPage},
         authorities::AuthorityStatus,
         bouncers::ListedBouncer,
-        content::{ContentList, ListedContent, SensorContent},
         flows::FlowList,
         host_logs::HostLog,
         outputs::{ListedOutput, OutputList},
-        policy::PolicyDocument,
         registry::PrunedAgents,
         status::{ClusterStatus, CoordinatorStatus},
         to_u32,
@@ -23,7 +21,7 @@ use crate::{
         writer::Written,
     },
 };
-use netguard_ledger::{AdminCertificate, BouncerScope, MAX_CONTENT_TOTAL};
+use netguard_ledger::{AdminCertificate, BouncerScope};
 use netguard_proto::{convert::wire_time, v1};
 
 impl From<Written> for v1::WriteResponse {
@@ -40,14 +38,6 @@ pub(super) fn write_events(found: &FoundEvents) -> v1::ListEventsResponse {
         events: found.events.iter().map(WatchedEvent::to_wire).collect(),
         next_page: found.next.as_ref().map(ToString::to_string).unwrap_or_default(),
         searched_to: wire_time(found.searched_to),
-    }
-}
-
-impl From<PolicyDocument> for v1::PolicyDocument {
-    fn from(document: PolicyDocument) -> Self {
-        let PolicyDocument { version, yaml, applied_by, applied_at, reporting_kinds } = document;
-        let reporting_kinds = reporting_kinds.iter().map(ToString::to_string).collect();
-        Self { yaml, version, applied_by, applied_at: applied_at.as_micros(), reporting_kinds }
     }
 }
 
@@ -101,37 +91,6 @@ impl From<ListedBouncer> for v1::Bouncer {
             address,
             version,
         }
-    }
-}
-
-impl From<SensorContent> for v1::SensorContent {
-    fn from(content: SensorContent) -> Self {
-        let SensorContent { sensor, used, reads_content } = content;
-        Self { sensor, used: used.map(Into::into), reads_content }
-    }
-}
-
-impl From<ListedContent> for v1::Content {
-    fn from(listed: ListedContent) -> Self {
-        let mut content = Self::from(&listed.item);
-        for version in &mut content.versions {
-            version.sensors = listed.users.get(&version.version).copied().unwrap_or_default();
-        }
-        let sensors = listed.sensors.into_iter().map(Into::into).collect();
-        Self {
-            sensors,
-            more_sensors: to_u32(listed.more_sensors),
-            failing: listed.failing,
-            problems: listed.problems,
-            ..content
-        }
-    }
-}
-
-impl From<ContentList> for v1::ListContentsResponse {
-    fn from(list: ContentList) -> Self {
-        let contents = list.contents.into_iter().map(Into::into).collect();
-        Self { contents, bytes: list.bytes, max_bytes: MAX_CONTENT_TOTAL }
     }
 }
 
