@@ -19,15 +19,7 @@ use crate::{
     capture::Packets,
     evidence::{evidence_pipeline::EvidencePipeline, flow_summaries::FlowQuery},
     redaction::Redaction,
-    service::{
-        Service,
-        error::ServiceError,
-        freshness::Freshness,
-        members::NewMember,
-        people::PersonChange,
-        text,
-        tokens::{TokenOrder, parse_token_id},
-    },
+    service::{Service, error::ServiceError, freshness::Freshness, people::PersonChange},
     sign_in::SignIn,
 };
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
@@ -142,20 +134,6 @@ impl admin_service_server::AdminService for Admin {
     type ExportContentStream = crate::content::Parts;
     type SaveSnapshotStream = Pin<Box<dyn Stream<Item = Result<BackupPart, GrpcStatus>> + Send>>;
 
-    forward!(remove_host(RemoveHostRequest { name }) -> WriteResponse);
-    forward!(rename_host(RenameHostRequest { name, to }) -> WriteResponse);
-    forward!(replace_host(ReplaceHostRequest) -> CreateTokenResponse);
-    forward!(label_host(LabelHostRequest) -> WriteResponse);
-    forward!(remove_coordinator(RemoveCoordinatorRequest { id }) -> WriteResponse);
-    forward!(upgrade_cluster(UpgradeClusterRequest {}) -> WriteResponse);
-    forward!(remove_bouncer(RemoveBouncerRequest { name }) -> WriteResponse);
-    forward!(prune_agents(PruneAgentsRequest { dry_run }) -> PruneAgentsResponse);
-    forward!(train_model(TrainModelRequest { seed }) -> WriteResponse);
-    forward!(activate_model(ActivateModelRequest { version }) -> WriteResponse);
-    forward!(switch_models(SwitchModelsRequest { on }) -> WriteResponse);
-    forward!(import_quality(ImportQualityRequest { figures }) -> WriteResponse);
-    forward!(set_capture(SetCaptureRequest) -> WriteResponse);
-    forward!(create_honeytoken(CreateHoneytokenRequest) -> CreateHoneytokenResponse);
     forward!(read list_alerts(ListAlertsRequest) -> ListAlertsResponse);
     forward!(change acknowledge_alert(AcknowledgeAlertRequest) -> WriteResponse);
     forward!(change resolve_alert(ResolveAlertRequest) -> WriteResponse);
@@ -195,6 +173,43 @@ impl admin_service_server::AdminService for Admin {
     forward!(read list_feeds(ListFeedsRequest) -> ListFeedsResponse);
     forward!(read list_indicators(ListIndicatorsRequest) -> ListIndicatorsResponse);
     forward!(read list_campaigns(ListCampaignsRequest) -> ListCampaignsResponse);
+    forward!(read list_agents(ListAgentsRequest) -> ListAgentsResponse);
+    forward!(change revoke_agent(RevokeAgentRequest) -> WriteResponse);
+    forward!(change prune_agents(PruneAgentsRequest) -> PruneAgentsResponse);
+    forward!(change accept_networks(AcceptNetworksRequest) -> WriteResponse);
+    forward!(change create_token(CreateTokenRequest) -> CreateTokenResponse);
+    forward!(read list_tokens(ListTokensRequest) -> ListTokensResponse);
+    forward!(change revoke_token(RevokeTokenRequest) -> WriteResponse);
+    forward!(change remove_host(RemoveHostRequest) -> WriteResponse);
+    forward!(change rename_host(RenameHostRequest) -> WriteResponse);
+    forward!(change replace_host(ReplaceHostRequest) -> CreateTokenResponse);
+    forward!(change label_host(LabelHostRequest) -> WriteResponse);
+    forward!(read list_labels(ListLabelsRequest) -> ListLabelsResponse);
+    forward!(change add_coordinator(AddCoordinatorRequest) -> WriteResponse);
+    forward!(change replace_coordinator(ReplaceCoordinatorRequest) -> WriteResponse);
+    forward!(change remove_coordinator(RemoveCoordinatorRequest) -> WriteResponse);
+    forward!(change upgrade_cluster(UpgradeClusterRequest) -> WriteResponse);
+    forward!(read list_admins(ListAdminsRequest) -> ListAdminsResponse);
+    forward!(change change_admins(ChangeAdminsRequest) -> WriteResponse);
+    forward!(read get_authorities(GetAuthoritiesRequest) -> Authorities);
+    forward!(change rotate_authorities(RotateAuthoritiesRequest) -> WriteResponse);
+    forward!(change add_bouncer(AddBouncerRequest) -> AddBouncerResponse);
+    forward!(read list_bouncers(ListBouncersRequest) -> ListBouncersResponse);
+    forward!(change remove_bouncer(RemoveBouncerRequest) -> WriteResponse);
+    forward!(read list_decoys(ListDecoysRequest) -> ListDecoysResponse);
+    forward!(change set_decoy_port(SetDecoyPortRequest) -> WriteResponse);
+    forward!(read list_decoy_sessions(ListDecoySessionsRequest) -> ListDecoySessionsResponse);
+    forward!(change create_honeytoken(CreateHoneytokenRequest) -> CreateHoneytokenResponse);
+    forward!(read list_honeytokens(ListHoneytokensRequest) -> ListHoneytokensResponse);
+    forward!(change revoke_honeytoken(RevokeHoneytokenRequest) -> WriteResponse);
+    forward!(read list_models(ListModelsRequest) -> ListModelsResponse);
+    forward!(change train_model(TrainModelRequest) -> WriteResponse);
+    forward!(change activate_model(ActivateModelRequest) -> WriteResponse);
+    forward!(change switch_models(SwitchModelsRequest) -> WriteResponse);
+    forward!(read get_quality(GetQualityRequest) -> Quality);
+    forward!(change import_quality(ImportQualityRequest) -> WriteResponse);
+    forward!(change set_capture(SetCaptureRequest) -> WriteResponse);
+    forward!(read list_pauses(ListPausesRequest) -> ListPausesResponse);
 
     async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
         let freshness = self.freshness(&request).await;
@@ -233,80 +248,6 @@ impl admin_service_server::AdminService for Admin {
         Ok(Response::new(self.service.test_policy(request.into_inner()).await?))
     }
 
-    async fn list_agents(&self, request: Request<ListAgentsRequest>) -> RpcResult<ListAgentsResponse> {
-        let freshness = self.freshness(&request).await;
-        let ListAgentsRequest { role, hosts } = request.get_ref();
-        let mut roles = requests::agent_roles(role)?.to_vec();
-        let Some(query) = hosts else { return read(freshness, self.service.agents(&roles).await) };
-        roles.extend((query.with_decoys && role.is_empty()).then_some(Role::Decoy));
-        read(freshness, self.service.hosts(&roles, query).await?)
-    }
-
-    async fn revoke_agent(&self, request: Request<RevokeAgentRequest>) -> RpcResult<WriteResponse> {
-        let (by, RevokeAgentRequest { role, id, reason }) = split(request)?;
-        let (role, id) = (requests::role(&role)?, requests::agent_id(id)?);
-        written(self.service.revoke_agent(by, role, id, reason).await)
-    }
-
-    async fn create_token(&self, request: Request<CreateTokenRequest>) -> RpcResult<CreateTokenResponse> {
-        let (by, CreateTokenRequest { role, name, ttl_seconds, uses, ephemeral }) = split(request)?;
-        let name = Some(name).filter(|name| !name.is_empty());
-        let order = TokenOrder {
-            role: requests::joining_role(&role)?,
-            name,
-            ttl_seconds,
-            uses,
-            ephemeral,
-            replaces: None,
-        };
-        written(self.service.create_token(by, order).await)
-    }
-
-    async fn list_labels(&self, request: Request<ListLabelsRequest>) -> RpcResult<ListLabelsResponse> {
-        read(self.freshness(&request).await, self.service.labels())
-    }
-
-    async fn list_tokens(&self, request: Request<ListTokensRequest>) -> RpcResult<ListTokensResponse> {
-        let freshness = self.freshness(&request).await;
-        let tokens = self.service.tokens().iter().map(Into::into).collect();
-        read(freshness, ListTokensResponse { tokens })
-    }
-
-    async fn revoke_token(&self, request: Request<RevokeTokenRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.revoke_token(by, parse_token_id(&request.id)?).await)
-    }
-
-    async fn add_coordinator(&self, request: Request<AddCoordinatorRequest>) -> RpcResult<WriteResponse> {
-        let (by, AddCoordinatorRequest { id, peer_address, agent_address }) = split(request)?;
-        let new = NewMember::parse(id, &peer_address, &agent_address)?;
-        written(self.service.add_coordinator(by, new).await)
-    }
-
-    async fn replace_coordinator(
-        &self,
-        request: Request<ReplaceCoordinatorRequest>,
-    ) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        let new = NewMember::parse(request.id, &request.peer_address, &request.agent_address)?;
-        written(self.service.replace_coordinator(by, request.replaced, new, request.force).await)
-    }
-
-    async fn add_bouncer(&self, request: Request<AddBouncerRequest>) -> RpcResult<AddBouncerResponse> {
-        let (by, AddBouncerRequest { name, ports, key_sha256 }) = split(request)?;
-        let key = self.service.add_bouncer(by, name.clone(), &ports, &key_sha256).await?;
-        Ok(Response::new(AddBouncerResponse {
-            name,
-            key: key.map(|key| key.as_str().to_owned()).unwrap_or_default(),
-        }))
-    }
-
-    async fn list_bouncers(&self, request: Request<ListBouncersRequest>) -> RpcResult<ListBouncersResponse> {
-        let freshness = self.freshness(&request).await;
-        let bouncers = self.service.bouncers().await.into_iter().map(Into::into).collect();
-        read(freshness, ListBouncersResponse { bouncers })
-    }
-
     async fn list_flows(&self, request: Request<ListFlowsRequest>) -> RpcResult<ListFlowsResponse> {
         let query = FlowQuery::parse(request.get_ref(), now())?;
         Ok(Response::new(self.service.flows(query).await.into()))
@@ -332,45 +273,9 @@ impl admin_service_server::AdminService for Admin {
         read(freshness, page)
     }
 
-    async fn list_admins(&self, request: Request<ListAdminsRequest>) -> RpcResult<ListAdminsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.admins())
-    }
-
-    async fn change_admins(&self, request: Request<ChangeAdminsRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeAdminsRequest { name, role, refuse_unknown }) = split(request)?;
-        written(match refuse_unknown {
-            Some(refuses) => self.service.refuse_unknown_admins(by, refuses).await,
-            None => self.service.accept_admin(by, requests::role(&role)?, requests::agent_id(name)?).await,
-        })
-    }
-
-    async fn get_authorities(&self, request: Request<GetAuthoritiesRequest>) -> RpcResult<Authorities> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.authorities())
-    }
-
-    async fn rotate_authorities(
-        &self,
-        request: Request<RotateAuthoritiesRequest>,
-    ) -> RpcResult<WriteResponse> {
-        let (by, RotateAuthoritiesRequest { finish, force }) = split(request)?;
-        written(match finish {
-            true => self.service.withdraw_authorities(by, force).await,
-            false => self.service.rotate_authorities(by, force).await,
-        })
-    }
-
     async fn get_audit_chain(&self, request: Request<GetAuditChainRequest>) -> RpcResult<AuditChain> {
         let freshness = self.freshness(&request).await;
         read(freshness, self.service.audit_chain(request.get_ref().after))
-    }
-
-    async fn accept_networks(&self, request: Request<AcceptNetworksRequest>) -> RpcResult<WriteResponse> {
-        let (by, AcceptNetworksRequest { id, networks }) = split(request)?;
-        let networks = networks.iter().map(|network| text::parse_prefix(network));
-        let networks = networks.collect::<Result<_, _>>()?;
-        written(self.service.accept_networks(by, requests::sensor_id(id)?, networks).await)
     }
 
     async fn add_content(&self, request: Request<Streaming<AddContentRequest>>) -> RpcResult<WriteResponse> {
@@ -399,58 +304,9 @@ impl admin_service_server::AdminService for Admin {
         written(self.service.set_feed(by, requests::uploaded_feed(messages).await?).await)
     }
 
-    async fn list_models(&self, request: Request<ListModelsRequest>) -> RpcResult<ListModelsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.models().await?)
-    }
-
-    async fn get_quality(&self, request: Request<GetQualityRequest>) -> RpcResult<Quality> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.quality(request.into_inner().days).await?)
-    }
-
-    async fn list_pauses(&self, request: Request<ListPausesRequest>) -> RpcResult<ListPausesResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, ListPausesResponse { pauses: self.service.pauses().await })
-    }
-
     async fn save_packets(&self, request: Request<SavePacketsRequest>) -> RpcResult<Packets> {
         let (by, request) = split(request)?;
         self.service.save_packets(by, request).await.map(Response::new)
-    }
-
-    async fn list_decoys(&self, request: Request<ListDecoysRequest>) -> RpcResult<ListDecoysResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, ListDecoysResponse { decoys: self.service.decoys(request.into_inner().name).await? })
-    }
-
-    async fn set_decoy_port(&self, request: Request<SetDecoyPortRequest>) -> RpcResult<WriteResponse> {
-        let (by, SetDecoyPortRequest { name, port }) = split(request)?;
-        written(self.service.set_decoy_port(by, requests::agent_id(name)?, port.unwrap_or_default()).await)
-    }
-
-    async fn list_decoy_sessions(
-        &self,
-        request: Request<ListDecoySessionsRequest>,
-    ) -> RpcResult<ListDecoySessionsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.decoy_sessions(self.redaction(&request), request.into_inner()).await?)
-    }
-
-    async fn list_honeytokens(
-        &self,
-        request: Request<ListHoneytokensRequest>,
-    ) -> RpcResult<ListHoneytokensResponse> {
-        let freshness = self.freshness(&request).await;
-        read(
-            freshness,
-            ListHoneytokensResponse { honeytokens: self.service.honeytokens(&self.redaction(&request)) },
-        )
-    }
-
-    async fn revoke_honeytoken(&self, request: Request<RevokeHoneytokenRequest>) -> RpcResult<WriteResponse> {
-        let (by, RevokeHoneytokenRequest { id }) = split(request)?;
-        written(self.service.revoke_honeytoken(by, &id).await)
     }
 
     async fn list_shared_blocks(

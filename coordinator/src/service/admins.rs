@@ -3,31 +3,54 @@
 use super::{
     Service,
     error::ServiceError,
+    text::{parse_agent_id, parse_role},
     writer::{ChangeContext, Written},
 };
+use crate::caller::Caller;
 use netguard_core::identity::Role;
-use netguard_ledger::{AdminCertificate, Agent, Command, IdentityCommand, Outcome};
-
-/// The admins whom the cluster knows.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct AdminList {
-    pub(crate) admins: Vec<(Agent, Vec<AdminCertificate>)>,
-    /// Whether unknown certificates are refused.
-    pub(crate) refuses_unknown: bool,
-}
+use netguard_ledger::{AdminCertificate, Command, IdentityCommand, Outcome};
+use netguard_proto::v1;
 
 impl Service {
-    pub(crate) fn admins(&self) -> AdminList {
+    pub(crate) async fn list_admins(
+        &self,
+        _: &Caller,
+        _: v1::ListAdminsRequest,
+    ) -> Result<v1::ListAdminsResponse, ServiceError> {
         let ledger = self.ledger();
-        let admins = ledger
-            .agents()
-            .filter(|agent| agent.role.is_admin())
-            .map(|agent| (agent.clone(), ledger.admins().certificates(agent.role, &agent.id).to_vec()));
-        AdminList { admins: admins.collect(), refuses_unknown: ledger.admins().refuses_unknown() }
+        let admins = ledger.agents().filter(|agent| agent.role.is_admin()).map(|admin| v1::Admin {
+            name: admin.id.clone(),
+            role: admin.role.name().to_owned(),
+            revoked: admin.revoked.is_some(),
+            listed_at: admin.enrolled_at.as_micros(),
+            certificate_expires_at: admin.certificate_expires_at.as_micros(),
+            certificates: ledger
+                .admins()
+                .certificates(admin.role, &admin.id)
+                .iter()
+                .map(write_certificate)
+                .collect(),
+        });
+        Ok(v1::ListAdminsResponse {
+            admins: admins.collect(),
+            refuses_unknown: ledger.admins().refuses_unknown(),
+        })
+    }
+
+    pub(crate) async fn change_admins(
+        &self,
+        by: ChangeContext,
+        request: v1::ChangeAdminsRequest,
+    ) -> Result<Written, ServiceError> {
+        let v1::ChangeAdminsRequest { name, role, refuse_unknown } = request;
+        match refuse_unknown {
+            Some(refuses) => self.refuse_unknown_admins(by, refuses).await,
+            None => self.accept_admin(by, parse_role(&role)?, parse_agent_id("agent", name)?).await,
+        }
     }
 
     /// Makes all certificates of an admin known.
-    pub(crate) async fn accept_admin(
+    async fn accept_admin(
         &self,
         by: ChangeContext,
         role: Role,
@@ -43,11 +66,7 @@ impl Service {
     }
 
     /// Sets whether unknown certificates of admins are refused. The caller keeps access.
-    pub(crate) async fn refuse_unknown_admins(
-        &self,
-        by: ChangeContext,
-        refuses: bool,
-    ) -> Result<Written, ServiceError> {
+    async fn refuse_unknown_admins(&self, by: ChangeContext, refuses: bool) -> Result<Written, ServiceError> {
         let own = &by.caller;
         let is_known = own.person.is_some()
             || self.ledger().admins().is_known(own.spiffe.role, &own.spiffe.id, &own.certificate.sha256);
@@ -66,5 +85,15 @@ impl Service {
             (_, false) => "unknown certificates of admins are accepted, and listed".to_owned(),
         };
         self.writer("admin.refuse_unknown", by).commit_and_describe(command, describe).await
+    }
+}
+
+fn write_certificate(certificate: &AdminCertificate) -> v1::AdminCertificate {
+    v1::AdminCertificate {
+        sha256: certificate.sha256.to_vec(),
+        known: certificate.is_known,
+        address: certificate.address.map(|address| address.to_string()).unwrap_or_default(),
+        recorded_at: certificate.recorded_at.as_micros(),
+        expires_at: certificate.expires_at.as_micros(),
     }
 }

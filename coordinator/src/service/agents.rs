@@ -3,16 +3,17 @@
 use super::{
     Service,
     error::ServiceError,
+    text::{escape_input, parse_agent_id, parse_role},
     writer::{ChangeContext, Written},
 };
-use crate::{enforcement::agents::Fleet, single_host};
+use crate::{caller::Caller, enforcement::agents::Fleet, single_host};
 use netguard_cluster::wall_clock;
 use netguard_core::{alert::Concern, identity::Role, kind::Kind, net::Prefix, time::Timestamp};
 use netguard_ledger::{self as ledger, Command, Outcome, ReportedNetworks};
 use netguard_proto::{
     convert::{self, AgentStatus},
     hosts::{self, Row},
-    v1::{HostPage, HostQuery},
+    v1::{self, HostPage, HostQuery},
 };
 use std::{collections::HashSet, net::IpAddr, time::Duration};
 
@@ -33,6 +34,19 @@ impl Service {
         self.shared.pipeline.agents().fleet(&self.shared.consensus).await
     }
 
+    /// Lists the agents with a role, or those of a page of hosts.
+    pub(crate) async fn list_agents(
+        &self,
+        _: &Caller,
+        request: v1::ListAgentsRequest,
+    ) -> Result<AgentList, ServiceError> {
+        let v1::ListAgentsRequest { role, hosts } = request;
+        let mut roles = agent_roles(&role)?.to_vec();
+        let Some(query) = hosts else { return Ok(self.agents(&roles).await) };
+        roles.extend((query.with_decoys && role.is_empty()).then_some(Role::Decoy));
+        self.hosts(&roles, &query).await
+    }
+
     /// Lists all agents with these roles.
     pub(crate) async fn agents(&self, roles: &[Role]) -> AgentList {
         let ledger = self.ledger();
@@ -40,7 +54,7 @@ impl Service {
     }
 
     /// Lists the agents of a page of hosts. The other coordinators send details only about these.
-    pub(crate) async fn hosts(&self, roles: &[Role], query: &HostQuery) -> Result<AgentList, ServiceError> {
+    async fn hosts(&self, roles: &[Role], query: &HostQuery) -> Result<AgentList, ServiceError> {
         let fleet = self.fleet().await;
         let (ledger, now, unknown) = (self.ledger(), wall_clock::now(), AgentStatus::default());
         let mut unrenewed = HashSet::new();
@@ -100,10 +114,10 @@ impl Service {
     pub(crate) async fn revoke_agent(
         &self,
         by: ChangeContext,
-        role: Role,
-        id: String,
-        reason: String,
+        request: v1::RevokeAgentRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::RevokeAgentRequest { role, id, reason } = request;
+        let (role, id) = (parse_role(&role)?, parse_agent_id("agent", id)?);
         let id = if role.is_admin() { id } else { single_host::resolve(&self.ledger(), id) };
         let own = &by.caller.spiffe;
         if (own.role, &own.id) == (role, &id) {
@@ -188,5 +202,31 @@ pub(super) fn from_registry(row: &ledger::Agent, now: Timestamp) -> AgentStatus 
         networks: accepted.unwrap_or_default(),
         unconfirmed_networks: unconfirmed.unwrap_or_default(),
         ..AgentStatus::default()
+    }
+}
+
+/// Returns the roles of the agents to list; an empty name stands for sensors and responders.
+fn agent_roles(name: &str) -> Result<&'static [Role], ServiceError> {
+    match name {
+        "" => Ok(&[Role::Sensor, Role::Responder]),
+        "sensor" => Ok(&[Role::Sensor]),
+        "responder" => Ok(&[Role::Responder]),
+        "decoy" => Ok(&[Role::Decoy]),
+        "relay" => Ok(&[Role::Relay]),
+        "console" => Ok(&[Role::Console]),
+        other => Err(ServiceError::invalid(format!(
+            "`{}` is not an agent role: name `sensor`, `responder`, `decoy`, `relay` or `console`, or nothing for the first two",
+            escape_input(other)
+        ))),
+    }
+}
+
+impl From<AgentList> for v1::ListAgentsResponse {
+    fn from(list: AgentList) -> Self {
+        Self {
+            agents: list.agents.into_iter().map(Into::into).collect(),
+            revision: list.revision,
+            page: list.page,
+        }
     }
 }

@@ -3,40 +3,66 @@
 use super::{
     Service,
     error::ServiceError,
+    to_u32,
     writer::{ChangeContext, Written},
 };
+use crate::caller::Caller;
 use netguard_cluster::{rotation, wall_clock};
 use netguard_core::shard::NodeId;
 use netguard_ledger::{AuthorityCommand, Command, Outcome, Rotation, RotationStep};
+use netguard_proto::v1;
 use std::collections::BTreeSet;
 
 /// The most agents and admins that are named in one response. The count includes all of them.
 const MAX_NAMED: usize = 20;
 
-/// The authorities, and their replacement if one is running.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct AuthorityStatus {
-    /// The certificates that verify coordinators, in PEM.
-    pub(crate) ca_pem: String,
-    pub(crate) rotation: Option<RotationStatus>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RotationStatus {
-    pub(crate) rotation: Rotation,
+struct RotationStatus {
+    rotation: Rotation,
     /// The coordinators that have not finished the step.
-    pub(crate) coordinators: BTreeSet<NodeId>,
+    coordinators: BTreeSet<NodeId>,
     /// The agents and admins who have not renewed their certificates, and the first of them as `role/name`.
-    pub(crate) unrenewed: usize,
-    pub(crate) named: Vec<String>,
+    unrenewed: usize,
+    named: Vec<String>,
     /// The bouncers, whose files an owner has to replace.
-    pub(crate) bouncers: Vec<String>,
+    bouncers: Vec<String>,
 }
 
 impl Service {
-    pub(crate) fn authorities(&self) -> AuthorityStatus {
-        let (ledger, ca_pem) = (self.ledger(), self.shared.ring.set().agents_ca());
-        let rotation = ledger.authorities().rotation().map(|rotation| {
+    pub(crate) async fn get_authorities(
+        &self,
+        _: &Caller,
+        _: v1::GetAuthoritiesRequest,
+    ) -> Result<v1::Authorities, ServiceError> {
+        let rotation = self.rotation_status().map(|status| v1::AuthorityRotation {
+            number: status.rotation.number,
+            step: status.rotation.step.name().to_owned(),
+            begun_by: status.rotation.begun_by,
+            begun_at: status.rotation.begun_at.as_micros(),
+            waiting_coordinators: status.coordinators.into_iter().collect(),
+            renewed: to_u32(status.rotation.renewed.size()),
+            unrenewed: to_u32(status.unrenewed),
+            named: status.named,
+            bouncers: status.bouncers,
+        });
+        Ok(v1::Authorities { ca: self.shared.ring.set().agents_ca(), rotation })
+    }
+
+    pub(crate) async fn rotate_authorities(
+        &self,
+        by: ChangeContext,
+        request: v1::RotateAuthoritiesRequest,
+    ) -> Result<Written, ServiceError> {
+        match request.finish {
+            true => self.withdraw_authorities(by, request.force).await,
+            false => self.begin_rotation(by, request.force).await,
+        }
+    }
+
+    /// Returns how far the replacement is, if one is running.
+    fn rotation_status(&self) -> Option<RotationStatus> {
+        let ledger = self.ledger();
+        ledger.authorities().rotation().map(|rotation| {
             let mut unrenewed: Vec<_> = ledger.unrenewed(wall_clock::now()).collect();
             if unrenewed.len() > MAX_NAMED {
                 // Hosts have a list of their own, and an admin's program renews when it finds its name here.
@@ -53,16 +79,11 @@ impl Service {
                     .collect(),
                 bouncers: ledger.bouncers().map(|bouncer| bouncer.name.clone()).collect(),
             }
-        });
-        AuthorityStatus { ca_pem, rotation }
+        })
     }
 
     /// Begins to replace the authorities. With `restarts`, a rotation that still distributes its keys begins again with new ones.
-    pub(crate) async fn rotate_authorities(
-        &self,
-        by: ChangeContext,
-        restarts: bool,
-    ) -> Result<Written, ServiceError> {
+    async fn begin_rotation(&self, by: ChangeContext, restarts: bool) -> Result<Written, ServiceError> {
         self.shared.consensus.ensure_linearizable().await?;
         let running = self.ledger().authorities().rotation().map(|rotation| rotation.step);
         if running.is_some_and(|step| !restarts || step != RotationStep::Distribute) {
@@ -79,13 +100,9 @@ impl Service {
     }
 
     /// Withdraws the old authorities now. With `force`, those who have not renewed lose their access.
-    pub(crate) async fn withdraw_authorities(
-        &self,
-        by: ChangeContext,
-        force: bool,
-    ) -> Result<Written, ServiceError> {
+    async fn withdraw_authorities(&self, by: ChangeContext, force: bool) -> Result<Written, ServiceError> {
         self.shared.consensus.ensure_linearizable().await?;
-        let Some(status) = self.authorities().rotation else {
+        let Some(status) = self.rotation_status() else {
             return Err(ServiceError::precondition("no certificate authorities are being replaced"));
         };
         if status.rotation.step != RotationStep::Renew || !status.coordinators.is_empty() {

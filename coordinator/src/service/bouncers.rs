@@ -6,42 +6,25 @@ use super::{
     text,
     writer::{ChangeContext, Written},
 };
-use crate::service::api_key::ApiKey;
-use netguard_core::time::Timestamp;
-use netguard_ledger::{Bouncer, BouncerScope, Command, Outcome};
-
-/// A registered bouncer, with its latest request to any coordinator.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ListedBouncer {
-    pub(crate) bouncer: Bouncer,
-    /// `None` if no coordinator that answered has seen it since its start.
-    pub(crate) last_request: Option<BouncerRequest>,
-}
-
-/// The latest request of a bouncer.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct BouncerRequest {
-    pub(crate) at: Timestamp,
-    pub(crate) address: String,
-    /// The version that the bouncer reports.
-    pub(crate) version: String,
-}
+use crate::{caller::Caller, service::api_key::ApiKey};
+use netguard_ledger::{BouncerScope, Command, Outcome};
+use netguard_proto::v1;
 
 impl Service {
     /// Registers a bouncer, and returns its key. This is the only time that the key appears; the ledger stores a hash.
     pub(crate) async fn add_bouncer(
         &self,
         by: ChangeContext,
-        name: String,
-        ports: &str,
-        chosen_sha256: &[u8],
-    ) -> Result<Option<ApiKey>, ServiceError> {
+        request: v1::AddBouncerRequest,
+    ) -> Result<v1::AddBouncerResponse, ServiceError> {
+        let v1::AddBouncerRequest { name, ports, key_sha256 } = request;
         let key = ApiKey::generate()
             .ok_or_else(|| ServiceError::internal("the operating system returned no random numbers"))?;
-        let (key_sha256, key) = match chosen_sha256 {
-            [] => (key.sha256(), Some(key)),
-            chosen => (netguard_proto::convert::content_digest("key_sha256", chosen)?.0, None),
+        let (key_sha256, key) = match key_sha256.as_slice() {
+            [] => (key.sha256(), key.as_str().to_owned()),
+            chosen => (netguard_proto::convert::content_digest("key_sha256", chosen)?.0, String::new()),
         };
+        let added = v1::AddBouncerResponse { name: name.clone(), key };
         let command = match ports.to_ascii_lowercase().as_str() {
             "" => Command::BouncerAdd { name, key_sha256 },
             "all" => Command::BouncerAddFor { name, key_sha256, scope: BouncerScope::AllPorts },
@@ -53,13 +36,17 @@ impl Service {
             }
         };
         match self.writer("bouncer.add", by).commit(command).await?.1 {
-            Outcome::Done => Ok(key),
+            Outcome::Done => Ok(added),
             _ => Err(ServiceError::internal("the ledger did not register the bouncer")),
         }
     }
 
-    /// Lists all registered bouncers by name.
-    pub(crate) async fn bouncers(&self) -> Vec<ListedBouncer> {
+    /// Lists all registered bouncers by name, each with its latest request to any coordinator that answers.
+    pub(crate) async fn list_bouncers(
+        &self,
+        _: &Caller,
+        _: v1::ListBouncersRequest,
+    ) -> Result<v1::ListBouncersResponse, ServiceError> {
         let live = self
             .shared
             .pipeline
@@ -67,22 +54,32 @@ impl Service {
             .query_role(&self.shared.consensus, crate::enforcement::last_requests::ROLE)
             .await;
         let ledger = self.ledger();
-        let listed = ledger.bouncers().map(|bouncer| ListedBouncer {
-            bouncer: bouncer.clone(),
-            last_request: live.bouncer(&bouncer.name).map(|seen| BouncerRequest {
-                at: seen.last_seen,
-                address: seen.address.clone(),
-                version: seen.version.clone(),
-            }),
+        let bouncers = ledger.bouncers().map(|bouncer| {
+            let last_request = live.bouncer(&bouncer.name);
+            v1::Bouncer {
+                name: bouncer.name.clone(),
+                key_fingerprint: bouncer.key_sha256.into_iter().take(4).collect(),
+                ports: match bouncer.scope {
+                    BouncerScope::EveryBlock => String::new(),
+                    BouncerScope::AllPorts => "all".to_owned(),
+                    BouncerScope::Closing(ports) => ports.to_string(),
+                },
+                created_by: bouncer.created_by.clone(),
+                created_at: bouncer.created_at.as_micros(),
+                last_seen: last_request.map_or(0, |seen| seen.last_seen.as_micros()),
+                address: last_request.map(|seen| seen.address.clone()).unwrap_or_default(),
+                version: last_request.map(|seen| seen.version.clone()).unwrap_or_default(),
+            }
         });
-        listed.collect()
+        Ok(v1::ListBouncersResponse { bouncers: bouncers.collect() })
     }
 
     pub(crate) async fn remove_bouncer(
         &self,
         by: ChangeContext,
-        name: String,
+        request: v1::RemoveBouncerRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::RemoveBouncerRequest { name } = request;
         let shown = text::escape_input(&name);
         self.writer("bouncer.remove", by)
             .commit_and_describe(Command::BouncerRemove { name }, |_| {

@@ -6,7 +6,7 @@ use super::{
     text::{escape_input, format_count},
     writer::{ChangeContext, Written},
 };
-use crate::{capture::Packets, single_host};
+use crate::{caller::Caller, capture::Packets, single_host};
 use netguard_cluster::{peer_client::peer_client, wall_clock::now};
 use netguard_core::{identity::Role, time::format_duration};
 use netguard_ledger::{CaptureCommand, Command, Outcome};
@@ -22,10 +22,14 @@ const MIN_SAVE_BYTES: u32 = 1 << 10;
 const MAX_SAVE_BYTES: u32 = 64 << 20;
 
 impl Service {
-    pub(crate) async fn pauses(&self) -> Vec<v1::CapturePause> {
+    pub(crate) async fn list_pauses(
+        &self,
+        _: &Caller,
+        _: v1::ListPausesRequest,
+    ) -> Result<v1::ListPausesResponse, ServiceError> {
         let ledger = self.ledger();
         if ledger.pauses(now()).next().is_none() {
-            return Vec::new();
+            return Ok(v1::ListPausesResponse::default());
         }
         let older = self.sensors_without_pauses().await;
         let pauses = ledger.pauses(now()).filter(|(sensor, _)| !older.contains(*sensor));
@@ -35,7 +39,7 @@ impl Service {
             by: pause.by.clone(),
             reason: pause.reason.clone(),
         });
-        pauses.collect()
+        Ok(v1::ListPausesResponse { pauses: pauses.collect() })
     }
 
     /// Errors: the sensor is unknown or of an earlier release, or the pause is too long.

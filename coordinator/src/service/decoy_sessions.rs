@@ -6,7 +6,7 @@ use super::{
     past_query::{BEFORE_FIRST_EVENT, time},
     text::{self, given},
 };
-use crate::{redaction::Redaction, single_host};
+use crate::{caller::Caller, single_host};
 use netguard_core::net::Prefix;
 use netguard_proto::{
     convert,
@@ -27,11 +27,12 @@ const MAX_RANKING_BYTES: usize = 256 << 10;
 type Found<'a> = (&'a str, &'a DecoySession);
 
 impl Service {
-    pub(crate) async fn decoy_sessions(
+    pub(crate) async fn list_decoy_sessions(
         &self,
-        redaction: Redaction,
+        caller: &Caller,
         request: v1::ListDecoySessionsRequest,
     ) -> Result<v1::ListDecoySessionsResponse, ServiceError> {
+        let redaction = self.redaction(caller);
         let v1::ListDecoySessionsRequest { id, decoy, source, period, limit, top } = request;
         let source = given(source).map(|source| text::parse_prefix(&source)).transpose()?;
         let (decoy, wanted) = (single_host::resolve(&self.ledger(), decoy), period.unwrap_or_default());

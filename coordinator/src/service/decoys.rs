@@ -6,14 +6,22 @@ use super::{
     text,
     writer::{ChangeContext, Written},
 };
-use crate::single_host;
+use crate::{caller::Caller, single_host};
 use netguard_core::identity::Role;
 use netguard_ledger::{Command, DecoyCommand, Outcome};
 use netguard_proto::v1;
 
 impl Service {
+    pub(crate) async fn list_decoys(
+        &self,
+        _: &Caller,
+        request: v1::ListDecoysRequest,
+    ) -> Result<v1::ListDecoysResponse, ServiceError> {
+        Ok(v1::ListDecoysResponse { decoys: self.decoys(request.name).await? })
+    }
+
     /// Lists the decoys that are not revoked, or the one with a name.
-    pub(crate) async fn decoys(&self, name: String) -> Result<Vec<v1::ListedDecoy>, ServiceError> {
+    async fn decoys(&self, name: String) -> Result<Vec<v1::ListedDecoy>, ServiceError> {
         let (mut agents, ledger) = (self.agents(&[Role::Decoy]).await.agents, self.ledger());
         let name = single_host::resolve(&ledger, name);
         agents.retain(|agent| !agent.revoked && (name.is_empty() || agent.id == name));
@@ -41,9 +49,10 @@ impl Service {
     pub(crate) async fn set_decoy_port(
         &self,
         by: ChangeContext,
-        name: String,
-        v1::RequestedPort { protocol, port, open }: v1::RequestedPort,
+        request: v1::SetDecoyPortRequest,
     ) -> Result<Written, ServiceError> {
+        let name = text::parse_agent_id("agent", request.name)?;
+        let v1::RequestedPort { protocol, port, open } = request.port.unwrap_or_default();
         let v1::ListedDecoy { name, report, requested, .. } =
             self.decoys(name).await?.pop().unwrap_or_default();
         if open || requested.iter().all(|earlier| earlier.port != port) {

@@ -6,7 +6,7 @@ use super::{
     text::{self, given},
     writer::{ChangeContext, Written},
 };
-use crate::redaction::Redaction;
+use crate::caller::Caller;
 use netguard_core::{honeytoken::HoneytokenKind, identity::Role, net::is_public};
 use netguard_honeytoken::CreateError;
 use netguard_ledger::{Command, DecoyCommand, Honeytoken};
@@ -103,19 +103,24 @@ impl Service {
     }
 
     /// Lists all: the last used first, then the newest.
-    pub(crate) fn honeytokens(&self, redaction: &Redaction) -> Vec<v1::Honeytoken> {
+    pub(crate) async fn list_honeytokens(
+        &self,
+        caller: &Caller,
+        _: v1::ListHoneytokensRequest,
+    ) -> Result<v1::ListHoneytokensResponse, ServiceError> {
+        let redaction = self.redaction(caller);
         let mut all: Vec<_> = self.ledger().honeytokens().map(write).collect();
         all.iter_mut().for_each(|token| redaction.place(&token.id, &mut token.place));
         all.sort_by_key(|token| Reverse((token.last_used, token.created_at)));
-        all
+        Ok(v1::ListHoneytokensResponse { honeytokens: all })
     }
 
     pub(crate) async fn revoke_honeytoken(
         &self,
         by: ChangeContext,
-        id: &str,
+        request: v1::RevokeHoneytokenRequest,
     ) -> Result<Written, ServiceError> {
-        let id = text::escape_input(id);
+        let id = text::escape_input(&request.id);
         let place = self.ledger().honeytoken(&id).map(|it| format!(" for {}", it.place)).unwrap_or_default();
         let outcome = format!("honeytoken {id}{place} is revoked; its use raises no alert any more");
         let command = Command::Decoy(Box::new(DecoyCommand::RevokeHoneytoken { id }));

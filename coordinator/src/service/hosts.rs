@@ -5,10 +5,10 @@ use super::{
     error::ServiceError,
     renamed_hosts,
     text::escape_input,
-    tokens::{NewToken, TokenOrder, TokenRole},
+    tokens::{TokenOrder, TokenRole},
     writer::{ChangeContext, Written},
 };
-use crate::single_host;
+use crate::{caller::Caller, single_host};
 use netguard_cluster::{members, raft::Consensus};
 use netguard_core::{
     identity::{Role, SpiffeId},
@@ -26,7 +26,12 @@ const MEMBERS_KNOWN_WITHIN: Duration = Duration::from_secs(5);
 const MAX_DECOY_TOKENS: usize = 16;
 
 impl Service {
-    pub(crate) async fn remove_host(&self, by: ChangeContext, name: String) -> Result<Written, ServiceError> {
+    pub(crate) async fn remove_host(
+        &self,
+        by: ChangeContext,
+        request: v1::RemoveHostRequest,
+    ) -> Result<Written, ServiceError> {
+        let v1::RemoveHostRequest { name } = request;
         let (coordinators, mut notes) = (self.coordinators_on(&name), Vec::new());
         if coordinators.is_empty() && self.ledger().generation(&name) == 0 {
             self.check_exists(&name)?;
@@ -37,7 +42,7 @@ impl Service {
         for id in coordinators {
             self.check_removal(id, &name)?;
             if self.copy.is_none() {
-                self.remove_coordinator(by.clone(), id).await?;
+                self.remove_coordinator(by.clone(), v1::RemoveCoordinatorRequest { id }).await?;
             }
             notes.push(format!("its coordinator {id} is removed too"));
         }
@@ -64,9 +69,9 @@ impl Service {
     pub(crate) async fn rename_host(
         &self,
         by: ChangeContext,
-        name: String,
-        to: String,
+        request: v1::RenameHostRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::RenameHostRequest { name, to } = request;
         let (ledger, fleet) = (self.ledger(), self.fleet().await);
         let is_repeated = ledger
             .renamed(&name, ledger.generation(&name).saturating_sub(1))
@@ -103,7 +108,7 @@ impl Service {
         &self,
         by: ChangeContext,
         request: v1::ReplaceHostRequest,
-    ) -> Result<NewToken, ServiceError> {
+    ) -> Result<v1::CreateTokenResponse, ServiceError> {
         let v1::ReplaceHostRequest { name, ttl_seconds, agents_only } = request;
         // A host that was removed can come back under its name.
         if self.ledger().generation(&name) == 0 && self.coordinators_on(&name).is_empty() {
@@ -122,9 +127,9 @@ impl Service {
             ephemeral: false,
             replaces: Some(name.clone()),
         };
-        let new = self.create_token(by, order).await?;
+        let new = self.issue_token(by, order).await?;
         if is_for_coordinator {
-            return Ok(NewToken { command: format!("{} --name {name}", new.command), ..new });
+            return Ok(v1::CreateTokenResponse { command: format!("{} --name {name}", new.command), ..new });
         }
         Ok(new)
     }
@@ -149,13 +154,17 @@ impl Service {
         Ok(Written { notes: Vec::from_iter(absent), ..self.change_host(by, &name, command).await? })
     }
 
-    pub(crate) fn labels(&self) -> v1::ListLabelsResponse {
+    pub(crate) async fn list_labels(
+        &self,
+        _: &Caller,
+        _: v1::ListLabelsRequest,
+    ) -> Result<v1::ListLabelsResponse, ServiceError> {
         let ledger = self.ledger();
         let hosts = ledger.labels().map(|(name, labels)| v1::HostLabels {
             name: name.clone(),
             labels: labels.clone().into_iter().collect(),
         });
-        v1::ListLabelsResponse { hosts: hosts.collect() }
+        Ok(v1::ListLabelsResponse { hosts: hosts.collect() })
     }
 
     async fn change_host(

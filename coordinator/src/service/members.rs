@@ -12,32 +12,16 @@ use netguard_cluster::{
 };
 use netguard_core::{identity::Role, shard::NodeId};
 use netguard_ledger::{Command, Outcome};
-
-/// An enrolled coordinator that is to become a member.
-#[derive(Debug, Clone)]
-pub(crate) struct NewMember {
-    pub(crate) id: NodeId,
-    pub(crate) peer_address: HostPort,
-    pub(crate) agent_address: HostPort,
-}
-
-impl NewMember {
-    pub(crate) fn parse(id: NodeId, peer_address: &str, agent_address: &str) -> Result<Self, ServiceError> {
-        Ok(Self {
-            id,
-            peer_address: parse_address("the peers' address", peer_address)?,
-            agent_address: parse_address("the agents' address", agent_address)?,
-        })
-    }
-}
+use netguard_proto::v1;
 
 impl Service {
     pub(crate) async fn add_coordinator(
         &self,
         by: ChangeContext,
-        new: NewMember,
+        request: v1::AddCoordinatorRequest,
     ) -> Result<Written, ServiceError> {
-        let NewMember { id, peer_address, agent_address } = new;
+        let v1::AddCoordinatorRequest { id, peer_address, agent_address } = request;
+        let (peer_address, agent_address) = parse_addresses(&peer_address, &agent_address)?;
         self.refuse_revoked(id)?;
         let writer = self.writer("cluster.add", by);
         let (peers, agents) = (peer_address.to_string(), agent_address.to_string());
@@ -53,11 +37,10 @@ impl Service {
     pub(crate) async fn replace_coordinator(
         &self,
         by: ChangeContext,
-        old: NodeId,
-        new: NewMember,
-        force: bool,
+        request: v1::ReplaceCoordinatorRequest,
     ) -> Result<Written, ServiceError> {
-        let NewMember { id, peer_address, agent_address } = new;
+        let v1::ReplaceCoordinatorRequest { replaced: old, id, peer_address, agent_address, force } = request;
+        let (peer_address, agent_address) = parse_addresses(&peer_address, &agent_address)?;
         self.refuse_revoked(id)?;
         let writer = self.writer("cluster.replace", by);
         let replacement = Replacement {
@@ -81,8 +64,9 @@ impl Service {
     pub(crate) async fn remove_coordinator(
         &self,
         by: ChangeContext,
-        id: NodeId,
+        request: v1::RemoveCoordinatorRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::RemoveCoordinatorRequest { id } = request;
         if id == self.shared.node.node_id {
             return Err(ServiceError::precondition(format!(
                 "coordinator {id} cannot remove itself: connect to another coordinator"
@@ -119,7 +103,11 @@ impl Service {
     }
 
     /// Raises the cluster to the newest version that all members support, without the usual waiting time.
-    pub(crate) async fn upgrade_cluster(&self, by: ChangeContext) -> Result<Written, ServiceError> {
+    pub(crate) async fn upgrade_cluster(
+        &self,
+        by: ChangeContext,
+        _: v1::UpgradeClusterRequest,
+    ) -> Result<Written, ServiceError> {
         let view = self.shared.consensus.cluster().borrow().clone();
         let Some(to) = view.common_version() else {
             let members = view.voters.iter().chain(&view.learners);
@@ -146,6 +134,10 @@ impl Service {
     fn written(&self, log_index: u64, outcome: String) -> Written {
         Written::without_decisions(self.ledger().revision(), log_index, outcome)
     }
+}
+
+fn parse_addresses(peers: &str, agents: &str) -> Result<(HostPort, HostPort), ServiceError> {
+    Ok((parse_address("the peers' address", peers)?, parse_address("the agents' address", agents)?))
 }
 
 /// Parses the address of a coordinator. `what` names it in the error.

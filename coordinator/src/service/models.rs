@@ -7,7 +7,10 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use crate::models::{self, progress_of, random_seed};
+use crate::{
+    caller::Caller,
+    models::{self, progress_of, random_seed},
+};
 use netguard_cluster::wall_clock::now;
 use netguard_core::identity::Role;
 use netguard_ledger::{Command, ModelCommand, Outcome, TrainingRequest};
@@ -21,7 +24,11 @@ impl Service {
         models::lead(&self.shared.pipeline).await;
     }
 
-    pub(crate) async fn models(&self) -> Result<v1::ListModelsResponse, ServiceError> {
+    pub(crate) async fn list_models(
+        &self,
+        _: &Caller,
+        _: v1::ListModelsRequest,
+    ) -> Result<v1::ListModelsResponse, ServiceError> {
         let pipeline = &self.shared.pipeline;
         let (counts, fleet) = tokio::join!(pipeline.samples.counts(), self.fleet());
         let without = fleet.connected_as(Role::Sensor).filter(|it| !it.reads_models).map(|it| it.id.clone());
@@ -34,8 +41,9 @@ impl Service {
     pub(crate) async fn train_model(
         &self,
         by: ChangeContext,
-        seed: Option<u64>,
+        request: v1::TrainModelRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::TrainModelRequest { seed } = request;
         let progress = progress_of(&self.shared.pipeline.samples.counts().await);
         if let Some(why) =
             message::obstacle(&self.ledger()).map(String::from).or_else(|| message::lack(progress))
@@ -52,8 +60,9 @@ impl Service {
     pub(crate) async fn activate_model(
         &self,
         by: ChangeContext,
-        version: u64,
+        request: v1::ActivateModelRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::ActivateModelRequest { version } = request;
         let state = format!("version {version} is active");
         self.change_models(
             by,
@@ -64,7 +73,12 @@ impl Service {
         .await
     }
 
-    pub(crate) async fn switch_models(&self, by: ChangeContext, on: bool) -> Result<Written, ServiceError> {
+    pub(crate) async fn switch_models(
+        &self,
+        by: ChangeContext,
+        request: v1::SwitchModelsRequest,
+    ) -> Result<Written, ServiceError> {
+        let on = request.on;
         let (state, then) = match on {
             true => ("models are on", "sensors send samples, and score with the versions in use"),
             false => ("models are off", "sensors neither sample nor score until `netguard-admin models on`"),

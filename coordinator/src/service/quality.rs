@@ -6,7 +6,7 @@ use super::{
     text::{escape_input, format_count},
     writer::{ChangeContext, Written},
 };
-use crate::past::PastIntel;
+use crate::{caller::Caller, past::PastIntel};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
     alert::{AlertId, Verdict},
@@ -34,7 +34,12 @@ type FiguresByDay = BTreeMap<u64, Vec<QualityFigure>>;
 
 impl Service {
     /// Returns the figures of the last days, with those of today so far.
-    pub(crate) async fn quality(&self, days: u32) -> Result<v1::Quality, ServiceError> {
+    pub(crate) async fn get_quality(
+        &self,
+        _: &Caller,
+        request: v1::GetQualityRequest,
+    ) -> Result<v1::Quality, ServiceError> {
+        let v1::GetQualityRequest { days } = request;
         if days > QUALITY_DAYS {
             return Err(ServiceError::invalid(format!("quality is kept for {QUALITY_DAYS} days")));
         }
@@ -54,8 +59,9 @@ impl Service {
     pub(crate) async fn import_quality(
         &self,
         by: ChangeContext,
-        figures: Vec<v1::QualityFigure>,
+        request: v1::ImportQualityRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::ImportQualityRequest { figures } = request;
         let outcome = format!("today's result of the lab now has {}", format_count(figures.len(), "figure"));
         let figures = figures.into_iter().map(to_figure).collect::<Result<_, _>>()?;
         let command = Command::Quality(QualityCommand::Import { figures });

@@ -4,39 +4,31 @@ use super::{
     Service,
     agents::from_registry,
     error::ServiceError,
+    text, to_u32,
     writer::{ChangeContext, Written},
 };
 use netguard_cluster::wall_clock;
-use netguard_core::net::Prefix;
 use netguard_ledger::{Command, MAX_AGENTS, MAX_PRUNED_AT_ONCE, Outcome};
-use netguard_proto::convert::AgentStatus;
-use std::collections::BTreeSet;
+use netguard_proto::v1;
 
 /// The most agents listed in one response; the count includes all of them.
 const MAX_LISTED_AGENTS: usize = 1_000;
-
-/// The agents that were removed, or would be.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct PrunedAgents {
-    pub(crate) count: usize,
-    /// The first of them.
-    pub(crate) agents: Vec<AgentStatus>,
-}
 
 impl Service {
     /// Removes agents whose certificates ended so long ago that they cannot renew them; a dry run only lists them.
     pub(crate) async fn prune_agents(
         &self,
         by: ChangeContext,
-        dry_run: bool,
-    ) -> Result<PrunedAgents, ServiceError> {
+        request: v1::PruneAgentsRequest,
+    ) -> Result<v1::PruneAgentsResponse, ServiceError> {
+        let v1::PruneAgentsRequest { dry_run } = request;
         let ledger = self.ledger();
         let now = wall_clock::now().max(ledger.now());
         let count = ledger.unrenewable_agents(now).count();
         let agents = ledger
             .unrenewable_agents(now)
             .take(MAX_LISTED_AGENTS)
-            .map(|row| from_registry(row, now))
+            .map(|row| from_registry(row, now).into())
             .collect();
         if !dry_run {
             let writer = self.writer("agents.prune", by);
@@ -50,16 +42,18 @@ impl Service {
                 }
             }
         }
-        Ok(PrunedAgents { count, agents })
+        Ok(v1::PruneAgentsResponse { count: to_u32(count), agents })
     }
 
     /// Accepts networks as those of a sensor; an empty set stands for all that it reports.
     pub(crate) async fn accept_networks(
         &self,
         by: ChangeContext,
-        sensor: String,
-        networks: BTreeSet<Prefix>,
+        request: v1::AcceptNetworksRequest,
     ) -> Result<Written, ServiceError> {
+        let networks = request.networks.iter().map(|network| text::parse_prefix(network));
+        let networks = networks.collect::<Result<_, _>>()?;
+        let sensor = text::parse_agent_id("sensor", request.id)?;
         let sensor = crate::single_host::resolve(&self.ledger(), sensor);
         let sensor_name = sensor.clone();
         self.writer("sensor.accept", by)

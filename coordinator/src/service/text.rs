@@ -2,6 +2,7 @@
 
 use super::error::ServiceError;
 use netguard_core::{
+    identity::{Role, is_name},
     net::{Prefix, Protocol, parse_address},
     subject::{Service, Subject},
     time::{self as core_time, Timestamp},
@@ -91,6 +92,18 @@ pub(crate) fn describe_lifted(outcome: &Outcome) -> Option<String> {
 /// Returns a text, unless it is empty.
 pub(super) fn given(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
+}
+
+pub(crate) fn parse_role(name: &str) -> Result<Role, ServiceError> {
+    name.parse::<Role>().map_err(|error| ServiceError::invalid(format!("`{}`: {error}", escape_input(name))))
+}
+
+/// Checks the id of an agent. `agent` names its role in the error.
+pub(super) fn parse_agent_id(agent: &str, id: String) -> Result<String, ServiceError> {
+    if is_name(&id) {
+        return Ok(id);
+    }
+    Err(ServiceError::invalid(format!("`{}` is not a valid {agent} id", escape_input(&id))))
 }
 
 #[cfg(test)]

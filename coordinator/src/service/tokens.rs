@@ -3,31 +3,18 @@
 use super::{
     Service,
     error::ServiceError,
+    text::{escape_input, given},
     writer::{ChangeContext, Written},
 };
-use netguard_core::{
-    identity::{Role, TokenUses},
-    time::Timestamp,
-};
+use crate::caller::Caller;
+use netguard_core::identity::{Role, TokenUses};
 use netguard_daemon::identity::JoinToken;
 use netguard_ledger::{Command, CountedToken, Outcome, Token, TokenId, TokenState};
+use netguard_proto::v1;
 
 /// The default lifetime of a token: enough to install a host, and too short to be useful to somebody who finds it in a
 /// shell history.
 const DEFAULT_TTL_SECONDS: u64 = 3600;
-
-/// A token that was just created.
-#[derive(Debug)]
-pub(crate) struct NewToken {
-    /// The whole token. This is the only time that its secret appears; the ledger stores a hash.
-    pub(crate) token: JoinToken,
-    pub(crate) id: TokenId,
-    pub(crate) expires_at: Timestamp,
-    /// The command line for the new host.
-    pub(crate) command: String,
-    pub(crate) role: &'static str,
-    pub(crate) uses: u32,
-}
 
 /// The programs that a token enrols.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,8 +41,19 @@ impl Service {
     pub(crate) async fn create_token(
         &self,
         by: ChangeContext,
+        request: v1::CreateTokenRequest,
+    ) -> Result<v1::CreateTokenResponse, ServiceError> {
+        let v1::CreateTokenRequest { role, name, ttl_seconds, uses, ephemeral } = request;
+        let (role, name) = (joining_role(&role)?, given(name));
+        self.issue_token(by, TokenOrder { role, name, ttl_seconds, uses, ephemeral, replaces: None }).await
+    }
+
+    /// Creates a token. This is the only time that its secret appears; the ledger stores a hash.
+    pub(super) async fn issue_token(
+        &self,
+        by: ChangeContext,
         order: TokenOrder,
-    ) -> Result<NewToken, ServiceError> {
+    ) -> Result<v1::CreateTokenResponse, ServiceError> {
         let TokenOrder { role, name, ttl_seconds, uses, ephemeral, replaces } = order;
         let token = JoinToken::generate(self.shared.ring.presented().agents.spki_sha256())
             .ok_or_else(|| ServiceError::internal("the operating system returned no random numbers"))?;
@@ -92,14 +90,30 @@ impl Service {
             (_, true) => format!("sudo netguard-{role} enroll"),
             (_, false) => format!("sudo netguard-{role} enroll --server {server}"),
         };
-        Ok(NewToken { token, id, expires_at, command, role: uses.role_name(role), uses: uses.limit })
+        Ok(v1::CreateTokenResponse {
+            token: token.to_string(),
+            id: id.to_string(),
+            expires_at: expires_at.as_micros(),
+            command,
+            role: uses.role_name(role).to_owned(),
+            uses: uses.limit,
+        })
     }
 
-    pub(crate) fn tokens(&self) -> Vec<Token> {
-        self.ledger().tokens().cloned().collect()
+    pub(crate) async fn list_tokens(
+        &self,
+        _: &Caller,
+        _: v1::ListTokensRequest,
+    ) -> Result<v1::ListTokensResponse, ServiceError> {
+        Ok(v1::ListTokensResponse { tokens: self.ledger().tokens().map(Into::into).collect() })
     }
 
-    pub(crate) async fn revoke_token(&self, by: ChangeContext, id: TokenId) -> Result<Written, ServiceError> {
+    pub(crate) async fn revoke_token(
+        &self,
+        by: ChangeContext,
+        request: v1::RevokeTokenRequest,
+    ) -> Result<Written, ServiceError> {
+        let id = parse_token_id(&request.id)?;
         let ledger = self.ledger();
         let counts_hosts = ledger.token(id).is_some_and(|token| token.uses.is_some());
         match ledger.token(id).map(|token| &token.state) {
@@ -125,13 +139,26 @@ impl Service {
 }
 
 /// Parses the public half of a token, which is 16 hex digits. Accepts the whole token too, and uses its public half.
-pub(crate) fn parse_token_id(typed: &str) -> Result<TokenId, ServiceError> {
+fn parse_token_id(typed: &str) -> Result<TokenId, ServiceError> {
     if let Ok(token) = typed.parse::<JoinToken>() {
         return Ok(TokenId(token.id));
     }
     let hex = typed.len() == 16 && typed.bytes().all(|b| b.is_ascii_hexdigit());
     hex.then(|| u64::from_str_radix(typed, 16).ok().map(TokenId)).flatten().ok_or_else(|| {
         ServiceError::invalid("a token's id is 16 hex digits, as `netguard-admin token list` shows it")
+    })
+}
+
+/// Parses the role of an agent that is to join. The ledger decides which roles can.
+fn joining_role(name: &str) -> Result<TokenRole, ServiceError> {
+    if name == Token::HOST {
+        return Ok(TokenRole::Host);
+    }
+    name.parse().map(TokenRole::Only).map_err(|_| {
+        ServiceError::invalid(format!(
+            "`{}` cannot join with a token: host, sensor, responder, decoy, relay, console or coordinator can",
+            escape_input(name)
+        ))
     })
 }
 

@@ -1,10 +1,10 @@
 //! People and API tokens: requests of admins → domain types → responses.
 
-use super::requests::role;
 use crate::service::{
     api_tokens::CreatedApiToken,
     error::ServiceError,
     people::{ChangedPerson, CreatedLink, ListedPerson, ListedSession, PeopleList, PersonChange},
+    text::parse_role,
 };
 use netguard_core::identity::Role;
 use netguard_ledger::people::{Account, ApiToken, Person, Session};
@@ -27,7 +27,7 @@ impl TryFrom<v1::SetPersonRequest> for PersonChange {
             remove_second_factor,
         } = request;
         let name = convert::name("name", name)?;
-        let role = if role_name.is_empty() { None } else { Some(role(&role_name)?) };
+        let role = if role_name.is_empty() { None } else { Some(parse_role(&role_name)?) };
         if remove_second_factor && (add || link || role.is_some() || disabled.is_some()) {
             return Err(ServiceError::invalid("remove a second factor without other changes"));
         }
@@ -45,7 +45,7 @@ impl TryFrom<v1::SetPersonRequest> for PersonChange {
 
 /// Returns the role of an API token, which may be missing.
 pub(super) fn token_role(name: &str) -> Result<Role, ServiceError> {
-    if name.is_empty() { Ok(Role::AdminViewer) } else { role(name) }
+    if name.is_empty() { Ok(Role::AdminViewer) } else { parse_role(name) }
 }
 
 impl From<ListedSession> for v1::Session {

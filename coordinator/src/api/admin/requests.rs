@@ -4,22 +4,11 @@ use crate::{
     caller::Caller,
     events::StreamStart,
     history::Cursor,
-    service::{
-        error::ServiceError,
-        past_events::EventQuery,
-        text::{self, escape_input},
-        tokens::TokenRole,
-        watch::WatchQuery,
-        writer::ChangeContext,
-    },
+    service::{error::ServiceError, past_events::EventQuery, text, watch::WatchQuery, writer::ChangeContext},
 };
 use bytes::Bytes;
 use netguard_cluster::wall_clock::now;
-use netguard_core::{
-    content::WantedContent,
-    identity::{Role, is_name},
-    time::Timestamp,
-};
+use netguard_core::{content::WantedContent, time::Timestamp};
 use netguard_daemon::telemetry::TRACEPARENT;
 use netguard_intel::MAX_FEED_BYTES;
 use netguard_proto::{
@@ -124,52 +113,4 @@ pub(super) fn event_query(request: v1::ListEventsRequest) -> Result<EventQuery, 
     let since = (since_seconds > 0).then(|| now().saturating_sub(Duration::from_secs(since_seconds)));
     let until = (until > 0).then_some(Timestamp::from_micros(until));
     Ok(EventQuery { types, search, since, until, severity, limit, before })
-}
-
-/// Returns the roles of the agents to list; an empty name stands for sensors and responders.
-pub(super) fn agent_roles(name: &str) -> Result<&'static [Role], ServiceError> {
-    match name {
-        "" => Ok(&[Role::Sensor, Role::Responder]),
-        "sensor" => Ok(&[Role::Sensor]),
-        "responder" => Ok(&[Role::Responder]),
-        "decoy" => Ok(&[Role::Decoy]),
-        "relay" => Ok(&[Role::Relay]),
-        "console" => Ok(&[Role::Console]),
-        other => Err(ServiceError::invalid(format!(
-            "`{}` is not an agent role: name `sensor`, `responder`, `decoy`, `relay` or `console`, or nothing for the first two",
-            escape_input(other)
-        ))),
-    }
-}
-
-pub(super) fn role(name: &str) -> Result<Role, ServiceError> {
-    name.parse::<Role>().map_err(|error| ServiceError::invalid(format!("`{}`: {error}", escape_input(name))))
-}
-
-/// Parses the role of an agent that is to join. The ledger decides which roles can.
-pub(super) fn joining_role(name: &str) -> Result<TokenRole, ServiceError> {
-    if name == netguard_ledger::Token::HOST {
-        return Ok(TokenRole::Host);
-    }
-    name.parse().map(TokenRole::Only).map_err(|_| {
-        ServiceError::invalid(format!(
-            "`{}` cannot join with a token: host, sensor, responder, decoy, relay, console or coordinator can",
-            escape_input(name)
-        ))
-    })
-}
-
-pub(super) fn agent_id(id: String) -> Result<String, ServiceError> {
-    name_of("agent", id)
-}
-
-pub(super) fn sensor_id(id: String) -> Result<String, ServiceError> {
-    name_of("sensor", id)
-}
-
-fn name_of(agent: &str, id: String) -> Result<String, ServiceError> {
-    if is_name(&id) {
-        return Ok(id);
-    }
-    Err(ServiceError::invalid(format!("`{}` is not a valid {agent} id", escape_input(&id))))
 }

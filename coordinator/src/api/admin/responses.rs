@@ -6,22 +6,15 @@ use crate::{
     content::IncompletePack,
     events::{FoundEvents, WatchedEvent},
     service::{
-        admins::AdminList,
-        agents::AgentList,
         audit::{AuditPage, ChainedPage},
-        authorities::AuthorityStatus,
-        bouncers::ListedBouncer,
         flows::FlowList,
         host_logs::HostLog,
         outputs::{ListedOutput, OutputList},
-        registry::PrunedAgents,
         status::{ClusterStatus, CoordinatorStatus},
         to_u32,
-        tokens::NewToken,
         writer::Written,
     },
 };
-use netguard_ledger::{AdminCertificate, BouncerScope};
 use netguard_proto::{convert::wire_time, v1};
 
 impl From<Written> for v1::WriteResponse {
@@ -38,59 +31,6 @@ pub(super) fn write_events(found: &FoundEvents) -> v1::ListEventsResponse {
         events: found.events.iter().map(WatchedEvent::to_wire).collect(),
         next_page: found.next.as_ref().map(ToString::to_string).unwrap_or_default(),
         searched_to: wire_time(found.searched_to),
-    }
-}
-
-impl From<AgentList> for v1::ListAgentsResponse {
-    fn from(list: AgentList) -> Self {
-        Self {
-            agents: list.agents.into_iter().map(Into::into).collect(),
-            revision: list.revision,
-            page: list.page,
-        }
-    }
-}
-
-impl From<PrunedAgents> for v1::PruneAgentsResponse {
-    fn from(pruned: PrunedAgents) -> Self {
-        Self { count: to_u32(pruned.count), agents: pruned.agents.into_iter().map(Into::into).collect() }
-    }
-}
-
-impl From<NewToken> for v1::CreateTokenResponse {
-    fn from(new: NewToken) -> Self {
-        let NewToken { token, id, expires_at, command, role, uses } = new;
-        Self {
-            token: token.to_string(),
-            id: id.to_string(),
-            expires_at: expires_at.as_micros(),
-            command,
-            role: role.to_owned(),
-            uses,
-        }
-    }
-}
-
-impl From<ListedBouncer> for v1::Bouncer {
-    fn from(listed: ListedBouncer) -> Self {
-        let ListedBouncer { bouncer, last_request } = listed;
-        let (last_seen, address, version) = last_request.map_or_else(Default::default, |request| {
-            (request.at.as_micros(), request.address, request.version)
-        });
-        Self {
-            name: bouncer.name,
-            key_fingerprint: bouncer.key_sha256.into_iter().take(4).collect(),
-            ports: match bouncer.scope {
-                BouncerScope::EveryBlock => String::new(),
-                BouncerScope::AllPorts => "all".to_owned(),
-                BouncerScope::Closing(ports) => ports.to_string(),
-            },
-            created_by: bouncer.created_by,
-            created_at: bouncer.created_at.as_micros(),
-            last_seen,
-            address,
-            version,
-        }
     }
 }
 
@@ -113,44 +53,6 @@ impl From<OutputList> for v1::ListOutputsResponse {
     fn from(list: OutputList) -> Self {
         let outputs = list.outputs.into_iter().map(Into::into).collect();
         Self { outputs, relay: list.relay.unwrap_or_default() }
-    }
-}
-
-impl From<AuthorityStatus> for v1::Authorities {
-    fn from(status: AuthorityStatus) -> Self {
-        let rotation = status.rotation.map(|status| v1::AuthorityRotation {
-            number: status.rotation.number,
-            step: status.rotation.step.name().to_owned(),
-            begun_by: status.rotation.begun_by,
-            begun_at: status.rotation.begun_at.as_micros(),
-            waiting_coordinators: status.coordinators.into_iter().collect(),
-            renewed: to_u32(status.rotation.renewed.size()),
-            unrenewed: to_u32(status.unrenewed),
-            named: status.named,
-            bouncers: status.bouncers,
-        });
-        Self { ca: status.ca_pem, rotation }
-    }
-}
-
-impl From<AdminList> for v1::ListAdminsResponse {
-    fn from(list: AdminList) -> Self {
-        let certificate = |certificate: &AdminCertificate| v1::AdminCertificate {
-            sha256: certificate.sha256.to_vec(),
-            known: certificate.is_known,
-            address: certificate.address.map(|address| address.to_string()).unwrap_or_default(),
-            recorded_at: certificate.recorded_at.as_micros(),
-            expires_at: certificate.expires_at.as_micros(),
-        };
-        let admins = list.admins.iter().map(|(admin, certificates)| v1::Admin {
-            name: admin.id.clone(),
-            role: admin.role.name().to_owned(),
-            revoked: admin.revoked.is_some(),
-            listed_at: admin.enrolled_at.as_micros(),
-            certificate_expires_at: admin.certificate_expires_at.as_micros(),
-            certificates: certificates.iter().map(certificate).collect(),
-        });
-        Self { admins: admins.collect(), refuses_unknown: list.refuses_unknown }
     }
 }
 
