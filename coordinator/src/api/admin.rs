@@ -5,7 +5,6 @@
 //!
 //! The file is long because the methods of one service have to be in one block. `requests` and `responses` convert.
 
-mod people;
 mod preview;
 mod requests;
 mod responses;
@@ -19,12 +18,12 @@ use crate::{
     capture::Packets,
     evidence::{evidence_pipeline::EvidencePipeline, flow_summaries::FlowQuery},
     redaction::Redaction,
-    service::{Service, error::ServiceError, freshness::Freshness, people::PersonChange},
+    service::{Service, error::ServiceError, freshness::Freshness},
     sign_in::SignIn,
 };
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
 use netguard_core::identity::Role;
-use netguard_ledger::{RelayAction, people::TAXII_ROLE};
+use netguard_ledger::RelayAction;
 use netguard_proto::{LOCAL_READ_METADATA, STALE_METADATA, v1::*};
 use requests::{split, split_upload};
 use std::{pin::Pin, sync::Arc, time::Duration};
@@ -210,6 +209,13 @@ impl admin_service_server::AdminService for Admin {
     forward!(change import_quality(ImportQualityRequest) -> WriteResponse);
     forward!(change set_capture(SetCaptureRequest) -> WriteResponse);
     forward!(read list_pauses(ListPausesRequest) -> ListPausesResponse);
+    forward!(change create_api_token(CreateApiTokenRequest) -> CreateApiTokenResponse);
+    forward!(read list_api_tokens(ListApiTokensRequest) -> ListApiTokensResponse);
+    forward!(change revoke_api_token(RevokeApiTokenRequest) -> WriteResponse);
+    forward!(read list_people(ListPeopleRequest) -> ListPeopleResponse);
+    forward!(change set_person(SetPersonRequest) -> SetPersonResponse);
+    forward!(change remove_person(RemovePersonRequest) -> WriteResponse);
+    forward!(change end_sessions(EndSessionsRequest) -> WriteResponse);
 
     async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
         let freshness = self.freshness(&request).await;
@@ -346,55 +352,6 @@ impl admin_service_server::AdminService for Admin {
         let (by, ChangeOutputRequest { name, since_seconds, .. }) = split(request)?;
         let since = now().saturating_sub(Duration::from_secs(since_seconds));
         written(self.service.request_of_output(by, name, RelayAction::Replay { since }).await)
-    }
-
-    async fn list_people(&self, request: Request<ListPeopleRequest>) -> RpcResult<ListPeopleResponse> {
-        let caller = Caller::of(&request)?;
-        let freshness = self.freshness(&request).await;
-        let name = Some(request.get_ref().name.as_str()).filter(|name| !name.is_empty());
-        read(freshness, self.service.people(&caller, name)?)
-    }
-
-    async fn set_person(&self, request: Request<SetPersonRequest>) -> RpcResult<SetPersonResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.change_person(by, PersonChange::try_from(request)?).await)
-    }
-
-    async fn remove_person(&self, request: Request<RemovePersonRequest>) -> RpcResult<WriteResponse> {
-        let (by, RemovePersonRequest { name, .. }) = split(request)?;
-        written(self.service.remove_person(by, name).await)
-    }
-
-    async fn end_sessions(&self, request: Request<EndSessionsRequest>) -> RpcResult<WriteResponse> {
-        let (by, EndSessionsRequest { name, session, .. }) = split(request)?;
-        let session = Some(session).filter(|session| !session.is_empty());
-        written(self.service.end_sessions(by, name, session).await)
-    }
-
-    async fn create_api_token(
-        &self,
-        request: Request<CreateApiTokenRequest>,
-    ) -> RpcResult<CreateApiTokenResponse> {
-        let (by, CreateApiTokenRequest { name, person, role, ttl_seconds }) = split(request)?;
-        let role = (role != TAXII_ROLE).then(|| people::token_role(&role)).transpose()?;
-        written(self.service.create_api_token(by, name, person, role, ttl_seconds).await)
-    }
-
-    async fn list_api_tokens(
-        &self,
-        request: Request<ListApiTokensRequest>,
-    ) -> RpcResult<ListApiTokensResponse> {
-        let caller = Caller::of(&request)?;
-        let freshness = self.freshness(&request).await;
-        let ListApiTokensRequest { person, all } = request.into_inner();
-        let tokens = self.service.api_tokens(&caller, person, all)?;
-        let tokens = tokens.into_iter().map(people::write_api_token).collect();
-        read(freshness, ListApiTokensResponse { tokens })
-    }
-
-    async fn revoke_api_token(&self, request: Request<RevokeApiTokenRequest>) -> RpcResult<WriteResponse> {
-        let (by, RevokeApiTokenRequest { name, person, .. }) = split(request)?;
-        written(self.service.revoke_api_token(by, name, person).await)
     }
 
     async fn preview(&self, request: Request<PreviewRequest>) -> RpcResult<PreviewResponse> {

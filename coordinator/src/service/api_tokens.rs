@@ -4,6 +4,7 @@ use super::{
     Service,
     error::ServiceError,
     people::{no_random_numbers, own_or_named},
+    text::parse_role,
     writer::{ChangeContext, Written},
 };
 use crate::{
@@ -14,30 +15,26 @@ use netguard_cluster::wall_clock;
 use netguard_core::{identity::Role, time::Timestamp};
 use netguard_ledger::{
     Command, PeopleCommand,
-    people::{ApiToken, People},
+    people::{ApiToken, People, TAXII_ROLE},
 };
+use netguard_proto::{convert::wire_time, v1};
 
 /// How long a token is valid by default.
 const TTL_SECONDS: u64 = 90 * 86_400;
 
-/// A token that was just created. Its secret appears only here.
-#[derive(Debug)]
-pub(crate) struct CreatedApiToken {
-    pub(crate) secret: Secret,
-    pub(crate) token: ApiToken,
-}
-
 impl Service {
-    /// Creates a token of a person, or of the caller if `person` is empty. A `ttl_seconds` of 0 stands for the default.
-    /// A token without a role only reads TAXII.
+    /// Creates a token of a person, or of the caller if `person` is empty. Its secret appears only in the answer.
     pub(crate) async fn create_api_token(
         &self,
         by: ChangeContext,
-        name: String,
-        person: String,
-        role: Option<Role>,
-        ttl_seconds: u64,
-    ) -> Result<CreatedApiToken, ServiceError> {
+        request: v1::CreateApiTokenRequest,
+    ) -> Result<v1::CreateApiTokenResponse, ServiceError> {
+        let v1::CreateApiTokenRequest { name, person, role, ttl_seconds } = request;
+        let role = match role.as_str() {
+            TAXII_ROLE => None,
+            "" => Some(Role::AdminViewer),
+            role => Some(parse_role(role)?),
+        };
         let person = own_or_named(&by.caller, person, "create API tokens for others")?;
         self.check_account_change(&by.caller)?;
         // A token must not create one that may do more than itself.
@@ -58,30 +55,31 @@ impl Service {
         self.writer("api_token.create", by).commit(Command::People(command)).await?;
         let token = self.ledger().people().api_token(&secret.hash()).cloned();
         let token = token.ok_or_else(|| ServiceError::precondition("the API token was revoked meanwhile"))?;
-        Ok(CreatedApiToken { secret, token })
+        Ok(v1::CreateApiTokenResponse { token: secret.into_text(), created: Some(write_api_token(token)) })
     }
 
     /// Lists the tokens of a person, or everybody's.
-    pub(crate) fn api_tokens(
+    pub(crate) async fn list_api_tokens(
         &self,
         caller: &Caller,
-        person: String,
-        with_all: bool,
-    ) -> Result<Vec<ApiToken>, ServiceError> {
-        let person = match with_all {
+        request: v1::ListApiTokensRequest,
+    ) -> Result<v1::ListApiTokensResponse, ServiceError> {
+        let v1::ListApiTokensRequest { person, all } = request;
+        let person = match all {
             true if caller.role() == Role::AdminOwner => None,
             true => return Err(ServiceError::forbidden("only an owner may list the API tokens of others")),
             false => Some(own_or_named(caller, person, "list the API tokens of others")?),
         };
-        Ok(list(self.ledger().people(), person.as_deref(), wall_clock::now()))
+        let tokens = list(self.ledger().people(), person.as_deref(), wall_clock::now());
+        Ok(v1::ListApiTokensResponse { tokens: tokens.into_iter().map(write_api_token).collect() })
     }
 
     pub(crate) async fn revoke_api_token(
         &self,
         by: ChangeContext,
-        name: String,
-        person: String,
+        request: v1::RevokeApiTokenRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::RevokeApiTokenRequest { name, person, .. } = request;
         let person = own_or_named(&by.caller, person, "revoke the API tokens of others")?;
         self.check_account_change(&by.caller)?;
         let described = format!("the API token {name} of {person} is revoked");
@@ -102,4 +100,17 @@ fn list(people: &People, person: Option<&str>, now: Timestamp) -> Vec<ApiToken> 
         .collect();
     tokens.sort_by(|a, b| (&a.person, &a.name).cmp(&(&b.person, &b.name)));
     tokens
+}
+
+/// Converts an API token, without its secret.
+fn write_api_token(token: ApiToken) -> v1::ApiToken {
+    let ApiToken { name, person, role, created_at, expires_at, used_at, taxii_only } = token;
+    v1::ApiToken {
+        name,
+        person,
+        role: if taxii_only { TAXII_ROLE } else { role.name() }.to_owned(),
+        created_at: created_at.as_micros(),
+        expires_at: expires_at.as_micros(),
+        last_used_at: wire_time(used_at),
+    }
 }

@@ -1,8 +1,11 @@
 //! Lists and changes the people who may use the console, and ends their sessions.
 
+mod message;
+
 use super::{
     Service,
     error::ServiceError,
+    text::{given, parse_role},
     writer::{ChangeContext, Written},
 };
 use crate::{
@@ -15,7 +18,7 @@ use netguard_ledger::{
     Command, NewLink, Outcome, PeopleCommand, RequestId,
     people::{People, Person, SecretHash, Session},
 };
-use netguard_proto::SIGN_IN_LINK_PATH;
+use netguard_proto::{SIGN_IN_LINK_PATH, convert, v1};
 use std::collections::BTreeMap;
 
 /// How long a sign-in link is valid by default: enough to pass it on, and too short to be useful to somebody who finds it.
@@ -45,56 +48,14 @@ pub(crate) struct ListedSession {
     pub(crate) token_ends_at: Option<Timestamp>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct PeopleList {
-    pub(crate) people: Vec<ListedPerson>,
-    pub(crate) console_url: String,
-}
-
-/// What is to change about a person. `None` stands for what stays.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct PersonChange {
-    pub(crate) name: String,
-    /// Whether the person is new.
-    pub(crate) adds: bool,
-    pub(crate) role: Option<Role>,
-    pub(crate) is_disabled: Option<bool>,
-    /// Whether to create a sign-in link, and for how many seconds. 0 stands for the default.
-    pub(crate) link_seconds: Option<u64>,
-    /// If it is set, nothing else changes.
-    pub(crate) removes_second_factor: bool,
-}
-
-/// A person after a change.
-#[derive(Debug)]
-pub(crate) struct ChangedPerson {
-    pub(crate) outcome: String,
-    pub(crate) log_index: u64,
-    pub(crate) link: Option<CreatedLink>,
-}
-
-/// A sign-in link that was just created. Its secret appears only here.
-#[derive(Debug)]
-pub(crate) struct CreatedLink {
-    pub(crate) secret: Secret,
-    pub(crate) expires_at: Timestamp,
-    /// Where the console is, if that is known.
-    pub(crate) console_url: String,
-}
-
-impl CreatedLink {
-    /// Returns the whole link, or an empty text if the console's address is not known.
-    pub(crate) fn url(&self) -> String {
-        match self.console_url.trim_end_matches('/') {
-            "" => String::new(),
-            console => format!("{console}{SIGN_IN_LINK_PATH}{}", self.secret.clone().into_text()),
-        }
-    }
-}
-
 impl Service {
     /// Lists everybody, or one person.
-    pub(crate) fn people(&self, caller: &Caller, name: Option<&str>) -> Result<PeopleList, ServiceError> {
+    pub(crate) async fn list_people(
+        &self,
+        caller: &Caller,
+        request: v1::ListPeopleRequest,
+    ) -> Result<v1::ListPeopleResponse, ServiceError> {
+        let name = Some(request.name.as_str()).filter(|name| !name.is_empty());
         let ledger = self.ledger();
         let people = list(ledger.people(), caller, name, wall_clock::now());
         if people.is_empty()
@@ -103,16 +64,30 @@ impl Service {
             let name = super::text::escape_input(name);
             return Err(ServiceError::not_found(format!("there is no person {name}")));
         }
-        Ok(PeopleList { people, console_url: ledger.people().console_url().to_owned() })
+        let people = people.into_iter().map(Into::into).collect();
+        Ok(v1::ListPeopleResponse { people, console_url: ledger.people().console_url().to_owned() })
     }
 
-    pub(crate) async fn change_person(
+    pub(crate) async fn set_person(
         &self,
         by: ChangeContext,
-        change: PersonChange,
-    ) -> Result<ChangedPerson, ServiceError> {
-        let PersonChange { name, adds, role, is_disabled, link_seconds, removes_second_factor } = change;
-        if removes_second_factor {
+        request: v1::SetPersonRequest,
+    ) -> Result<v1::SetPersonResponse, ServiceError> {
+        let v1::SetPersonRequest {
+            name,
+            add,
+            role,
+            disabled: is_disabled,
+            link,
+            link_ttl_seconds,
+            remove_second_factor,
+        } = request;
+        let name = convert::name("name", name)?;
+        let role = given(role).map(|role| parse_role(&role)).transpose()?;
+        if remove_second_factor {
+            if add || link || role.is_some() || is_disabled.is_some() {
+                return Err(ServiceError::invalid("remove a second factor without other changes"));
+            }
             return self.remove_second_factor(by, name).await;
         }
         let is_own = by.caller.person.as_ref().is_some_and(|person| person.name == name);
@@ -121,14 +96,14 @@ impl Service {
                 "you cannot disable yourself or lower your own role: ask another owner, so that one remains",
             ));
         }
-        let secret = link_seconds.map(|_| Secret::generate(SecretKind::Link).ok_or_else(no_random_numbers));
+        let secret = link.then(|| Secret::generate(SecretKind::Link).ok_or_else(no_random_numbers));
         let secret = secret.transpose()?;
         let link = secret.as_ref().map(|secret| NewLink {
             secret: secret.hash(),
-            ttl_seconds: link_seconds.filter(|seconds| *seconds > 0).unwrap_or(LINK_TTL_SECONDS),
+            ttl_seconds: if link_ttl_seconds == 0 { LINK_TTL_SECONDS } else { link_ttl_seconds },
         });
         let shown = name.clone();
-        let (action, command) = match (adds, role) {
+        let (action, command) = match (add, role) {
             (true, Some(role)) => ("person.add", PeopleCommand::Add { name, role, link }),
             (true, None) => return Err(ServiceError::invalid("a new person needs a role")),
             (false, role) => ("person.change", PeopleCommand::Change { name, role, is_disabled, link }),
@@ -136,12 +111,6 @@ impl Service {
         let (applied, outcome) = self.writer(action, by).commit(Command::People(command)).await?;
         let ledger = self.ledger();
         let person = ledger.people().get(&shown);
-        let link =
-            secret.zip(person.and_then(|person| person.link.as_ref())).map(|(secret, link)| CreatedLink {
-                secret,
-                expires_at: link.expires_at,
-                console_url: ledger.people().console_url().to_owned(),
-            });
         let outcome = match (outcome, person) {
             (Outcome::Unchanged, _) => format!("{shown} is unchanged"),
             (_, Some(person)) if person.is_disabled => {
@@ -150,7 +119,14 @@ impl Service {
             (_, Some(person)) => format!("{shown} has the role {}", person.role),
             (_, None) => format!("{shown} was removed meanwhile"),
         };
-        Ok(ChangedPerson { outcome, log_index: applied.log_index, link })
+        let mut changed =
+            v1::SetPersonResponse { outcome, log_index: applied.log_index, ..Default::default() };
+        if let Some((secret, link)) = secret.zip(person.and_then(|person| person.link.as_ref())) {
+            changed.link = secret.into_text();
+            changed.link_expires_at = link.expires_at.as_micros();
+            changed.link_url = link_url(ledger.people().console_url(), &changed.link);
+        }
+        Ok(changed)
     }
 
     /// Removes the second factor of a person who has lost it.
@@ -158,7 +134,7 @@ impl Service {
         &self,
         by: ChangeContext,
         name: String,
-    ) -> Result<ChangedPerson, ServiceError> {
+    ) -> Result<v1::SetPersonResponse, ServiceError> {
         if by.caller.person.as_ref().is_some_and(|person| person.name == name) {
             return Err(ServiceError::precondition(
                 "turn your own second factor off on the page Account, with your password and a code, or ask another owner",
@@ -170,14 +146,15 @@ impl Service {
             Outcome::Unchanged => format!("{name} has no second factor"),
             _ => format!("the second factor of {name} is removed: the password alone signs in"),
         };
-        Ok(ChangedPerson { outcome, log_index: applied.log_index, link: None })
+        Ok(v1::SetPersonResponse { outcome, log_index: applied.log_index, ..Default::default() })
     }
 
     pub(crate) async fn remove_person(
         &self,
         by: ChangeContext,
-        name: String,
+        request: v1::RemovePersonRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::RemovePersonRequest { name, .. } = request;
         if by.caller.person.as_ref().is_some_and(|person| person.name == name) {
             return Err(ServiceError::precondition(
                 "you cannot remove yourself: ask another owner, so that one remains",
@@ -192,9 +169,10 @@ impl Service {
     pub(crate) async fn end_sessions(
         &self,
         by: ChangeContext,
-        name: String,
-        session: Option<String>,
+        request: v1::EndSessionsRequest,
     ) -> Result<Written, ServiceError> {
+        let v1::EndSessionsRequest { name, session, .. } = request;
+        let session = given(session);
         let name = own_or_named(&by.caller, name, "end the sessions of others")?;
         self.check_account_change(&by.caller)?;
         let (shown, is_one) = (name.clone(), session.is_some());
@@ -295,4 +273,12 @@ fn list(people: &People, caller: &Caller, name: Option<&str>, now: Timestamp) ->
         }
     });
     listed.collect()
+}
+
+/// Returns a whole sign-in link, or an empty text if the console's address is not known.
+fn link_url(console_url: &str, secret: &str) -> String {
+    match console_url.trim_end_matches('/') {
+        "" => String::new(),
+        console => format!("{console}{SIGN_IN_LINK_PATH}{secret}"),
+    }
 }

@@ -94,7 +94,7 @@ pub(super) fn given(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
 }
 
-pub(crate) fn parse_role(name: &str) -> Result<Role, ServiceError> {
+pub(super) fn parse_role(name: &str) -> Result<Role, ServiceError> {
     name.parse::<Role>().map_err(|error| ServiceError::invalid(format!("`{}`: {error}", escape_input(name))))
 }
 
