@@ -37,7 +37,7 @@ pub(crate) use host_summaries::is_large_fleet;
 pub use hub::EventHub;
 pub use ledger_events::events_of;
 pub use local_events::{EnforcedOn, EnforcedRevisions};
-pub(crate) use past::{EventFilter, FoundEvents};
+pub(crate) use past::EventFilter;
 pub(crate) use stream::StreamStart;
 pub use stream::{EventStream, WatchedEvent};
 

@@ -193,6 +193,6 @@ impl Service {
 }
 
 /// Returns a count as messages have it.
-pub(crate) fn to_u32(count: usize) -> u32 {
+fn to_u32(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }

@@ -7,26 +7,19 @@
 
 mod preview;
 mod requests;
-mod responses;
 
 use crate::{
-    api::{
-        relay::{RelayApi, write_refused},
-        session::SessionApi,
-    },
+    api::{relay::RelayApi, session::SessionApi},
     caller::Caller,
     capture::Packets,
-    evidence::{evidence_pipeline::EvidencePipeline, flow_summaries::FlowQuery},
-    redaction::Redaction,
+    evidence::evidence_pipeline::EvidencePipeline,
     service::{Service, error::ServiceError, freshness::Freshness},
     sign_in::SignIn,
 };
-use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
-use netguard_core::identity::Role;
-use netguard_ledger::RelayAction;
+use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus};
 use netguard_proto::{LOCAL_READ_METADATA, STALE_METADATA, v1::*};
 use requests::{split, split_upload};
-use std::{pin::Pin, sync::Arc, time::Duration};
+use std::{pin::Pin, sync::Arc};
 use tokio_stream::{Stream, StreamExt as _};
 use tonic::{Request, Response, Status as GrpcStatus, Streaming};
 
@@ -34,7 +27,6 @@ use tonic::{Request, Response, Status as GrpcStatus, Streaming};
 #[derive(Debug, Clone)]
 pub struct Admin {
     service: Service,
-    ring: Arc<KeyRing>,
 }
 
 impl Admin {
@@ -46,7 +38,7 @@ impl Admin {
         pipeline: EvidencePipeline,
         retention: crate::backups::Retention,
     ) -> Self {
-        Self { service: Service::new(consensus, node, Arc::clone(&ring), pipeline, retention), ring }
+        Self { service: Service::new(consensus, node, ring, pipeline, retention) }
     }
 
     /// Returns the service with which consoles sign people in.
@@ -63,11 +55,6 @@ impl Admin {
     /// Trains models and records quality while this coordinator is the leader.
     pub(crate) async fn lead(self) {
         tokio::join!(self.service.clone().lead_models(), self.service.keep_quality());
-    }
-
-    /// Returns what the caller may see of secrets.
-    fn redaction<T>(&self, request: &Request<T>) -> Redaction {
-        Redaction::new(Caller::of(request).map_or(Role::AdminViewer, |caller| caller.role()), &self.ring)
     }
 
     /// Waits until reads are current, unless the client does not want that.
@@ -216,12 +203,15 @@ impl admin_service_server::AdminService for Admin {
     forward!(change set_person(SetPersonRequest) -> SetPersonResponse);
     forward!(change remove_person(RemovePersonRequest) -> WriteResponse);
     forward!(change end_sessions(EndSessionsRequest) -> WriteResponse);
-
-    async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
-        let freshness = self.freshness(&request).await;
-        let status = Status::from(self.service.status().await);
-        read(freshness, Status { locations: Some(self.service.location_source()), ..status })
-    }
+    forward!(read get_status(GetStatusRequest) -> Status);
+    forward!(read list_audit(ListAuditRequest) -> ListAuditResponse);
+    forward!(read get_audit_chain(GetAuditChainRequest) -> AuditChain);
+    forward!(read get_report(GetReportRequest) -> Report);
+    forward!(read list_outputs(ListOutputsRequest) -> ListOutputsResponse);
+    forward!(read list_refused_events(ListRefusedEventsRequest) -> ListRefusedEventsResponse);
+    forward!(change test_output(ChangeOutputRequest) -> WriteResponse);
+    forward!(change retry_output(ChangeOutputRequest) -> WriteResponse);
+    forward!(change replay_output(ChangeOutputRequest) -> WriteResponse);
 
     async fn list_decisions(
         &self,
@@ -235,14 +225,9 @@ impl admin_service_server::AdminService for Admin {
         read(freshness, self.service.list_decisions(request.into_inner()).await?)
     }
 
-    async fn get_report(&self, request: Request<GetReportRequest>) -> RpcResult<Report> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.past_report(request.into_inner()).await?)
-    }
-
     async fn watch(&self, request: Request<WatchRequest>) -> RpcResult<Self::WatchStream> {
-        let redaction = self.redaction(&request);
-        let events = self.service.watch(requests::watch_query(request.into_inner())?)?;
+        let redaction = self.service.redaction(&Caller::of(&request)?);
+        let events = self.service.watch(request.into_inner())?;
         let events = events.map(move |mut watched| {
             watched.event = redaction.event(watched.event);
             Ok(watched.to_wire())
@@ -255,8 +240,7 @@ impl admin_service_server::AdminService for Admin {
     }
 
     async fn list_flows(&self, request: Request<ListFlowsRequest>) -> RpcResult<ListFlowsResponse> {
-        let query = FlowQuery::parse(request.get_ref(), now())?;
-        Ok(Response::new(self.service.flows(query).await.into()))
+        Ok(Response::new(self.service.list_flows(request.into_inner()).await?))
     }
 
     async fn save_snapshot(
@@ -266,22 +250,6 @@ impl admin_service_server::AdminService for Admin {
         let (by, SaveSnapshotRequest { with_history }) = split(request)?;
         let parts = self.service.save_snapshot(by, with_history).await?;
         Ok(Response::new(Box::pin(parts.map(|part| part.map_err(Into::into)))))
-    }
-
-    async fn list_audit(&self, request: Request<ListAuditRequest>) -> RpcResult<ListAuditResponse> {
-        let freshness = self.freshness(&request).await;
-        let ListAuditRequest { after, limit, before, only } = request.into_inner();
-        let page = match (only, before) {
-            (Some(only), _) => self.service.search_audit(&only.try_into()?, after, before, limit),
-            (None, Some(before)) => self.service.latest_audit(before, limit),
-            (None, None) => self.service.audit(after, limit),
-        };
-        read(freshness, page)
-    }
-
-    async fn get_audit_chain(&self, request: Request<GetAuditChainRequest>) -> RpcResult<AuditChain> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.audit_chain(request.get_ref().after))
     }
 
     async fn add_content(&self, request: Request<Streaming<AddContentRequest>>) -> RpcResult<WriteResponse> {
@@ -322,48 +290,13 @@ impl admin_service_server::AdminService for Admin {
         Ok(Response::new(self.service.list_shared_blocks(request.into_inner()).await?))
     }
 
-    async fn list_outputs(&self, request: Request<ListOutputsRequest>) -> RpcResult<ListOutputsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.outputs().await)
-    }
-
-    async fn list_refused_events(
-        &self,
-        request: Request<ListRefusedEventsRequest>,
-    ) -> RpcResult<ListRefusedEventsResponse> {
-        let freshness = self.freshness(&request).await;
-        let refused = self.service.refused_events(&request.get_ref().output)?;
-        let events = refused.into_iter().map(write_refused).collect();
-        read(freshness, ListRefusedEventsResponse { events })
-    }
-
-    async fn test_output(&self, request: Request<ChangeOutputRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeOutputRequest { name, .. }) = split(request)?;
-        written(self.service.request_of_output(by, name, RelayAction::TestOutput).await)
-    }
-
-    async fn retry_output(&self, request: Request<ChangeOutputRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeOutputRequest { name, forget, .. }) = split(request)?;
-        let action = if forget { RelayAction::Forget } else { RelayAction::Retry };
-        written(self.service.request_of_output(by, name, action).await)
-    }
-
-    async fn replay_output(&self, request: Request<ChangeOutputRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeOutputRequest { name, since_seconds, .. }) = split(request)?;
-        let since = now().saturating_sub(Duration::from_secs(since_seconds));
-        written(self.service.request_of_output(by, name, RelayAction::Replay { since }).await)
-    }
-
     async fn preview(&self, request: Request<PreviewRequest>) -> RpcResult<PreviewResponse> {
         let freshness = self.freshness(&request).await;
         read(freshness, self.preview_change(request).await?)
     }
 
     async fn list_events(&self, request: Request<ListEventsRequest>) -> RpcResult<ListEventsResponse> {
-        let found = self
-            .service
-            .past_events(self.redaction(&request), requests::event_query(request.into_inner())?)
-            .await?;
-        Ok(Response::new(responses::write_events(&found)))
+        let caller = Caller::of(&request)?;
+        Ok(Response::new(self.service.list_events(&caller, request.into_inner()).await?))
     }
 }

@@ -252,21 +252,6 @@ fn read_activity(activity: v1::OutputActivity) -> Option<OutputActivity> {
     }
 }
 
-/// Converts what an output does.
-pub(crate) fn write_activity(activity: &OutputActivity) -> v1::OutputActivity {
-    let state = match activity {
-        OutputActivity::Sending => State::Sending,
-        OutputActivity::Waiting { .. } => State::Waiting,
-        OutputActivity::Paused { .. } => State::Paused,
-    };
-    v1::OutputActivity { state: state.into(), why: activity.why().to_owned() }
-}
-
-/// Converts an event that a target refused.
-pub(crate) fn write_refused(event: RefusedEvent) -> v1::RefusedEvent {
-    v1::RefusedEvent { id: event.id, reason: event.reason, at: event.at.as_micros() }
-}
-
 impl From<Instructions> for v1::RelayInstructions {
     fn from(instructions: Instructions) -> Self {
         let Instructions { sends, holder, left, now, outputs, requests } = instructions;

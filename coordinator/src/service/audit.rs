@@ -2,9 +2,10 @@
 
 pub(crate) mod search;
 
-use super::{Service, decisions::page_size};
-use netguard_core::audit_chain::AuditChain;
+use super::{Service, decisions::page_size, error::ServiceError};
+use crate::caller::Caller;
 use netguard_ledger::{AuditEntry, Ledger};
+use netguard_proto::v1;
 
 /// Number of entries on a page: by default, and at most.
 const DEFAULT_PAGE: usize = 100;
@@ -21,34 +22,33 @@ pub(crate) struct AuditPage {
 }
 
 impl Service {
-    /// Returns the entries after a number. A `limit` of 0 stands for the default.
-    pub(crate) fn audit(&self, after: u64, limit: u32) -> AuditPage {
-        page(&self.ledger(), after, limit)
+    /// Returns the entries after a number, or newest first those before one.
+    pub(crate) async fn list_audit(
+        &self,
+        _: &Caller,
+        request: v1::ListAuditRequest,
+    ) -> Result<AuditPage, ServiceError> {
+        let v1::ListAuditRequest { after, limit, before, only } = request;
+        Ok(match (only, before) {
+            (Some(only), _) => self.search_audit(&only.try_into()?, after, before, limit),
+            (None, Some(before)) => latest(&self.ledger(), before, limit),
+            (None, None) => page(&self.ledger(), after, limit),
+        })
     }
 
     /// Returns the entries after a number, and the trees of the whole trail at that moment.
-    pub(crate) fn audit_chain(&self, after: u64) -> ChainedPage {
+    pub(crate) async fn get_audit_chain(
+        &self,
+        _: &Caller,
+        request: v1::GetAuditChainRequest,
+    ) -> Result<v1::AuditChain, ServiceError> {
         let ledger = self.ledger();
-        ChainedPage {
-            entries: ledger.audit(after, MAX_PAGE).cloned().collect(),
+        Ok(v1::AuditChain {
+            entries: ledger.audit(request.after, MAX_PAGE).map(Into::into).collect(),
             cluster: ledger.id().to_owned(),
-            chain: ledger.audit_chain().clone(),
-        }
+            ..ledger.audit_chain().into()
+        })
     }
-
-    /// Returns the last entries before a number, newest first. 0 stands for the end of the trail.
-    pub(crate) fn latest_audit(&self, before: u64, limit: u32) -> AuditPage {
-        latest(&self.ledger(), before, limit)
-    }
-}
-
-/// A page of the audit trail, with the proof that it is complete.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ChainedPage {
-    pub(crate) entries: Vec<AuditEntry>,
-    /// The id of the ledger.
-    pub(crate) cluster: String,
-    pub(crate) chain: AuditChain,
 }
 
 fn page(ledger: &Ledger, after: u64, limit: u32) -> AuditPage {
@@ -64,6 +64,16 @@ fn latest(ledger: &Ledger, before: u64, limit: u32) -> AuditPage {
     let entries: Vec<AuditEntry> = ledger.latest_audit(before, limit).cloned().collect();
     let next = entries.last().map_or(before, |entry| entry.number);
     AuditPage { entries, next, matches: None }
+}
+
+impl From<AuditPage> for v1::ListAuditResponse {
+    fn from(page: AuditPage) -> Self {
+        Self {
+            entries: page.entries.iter().map(Into::into).collect(),
+            next: page.next,
+            matches: page.matches,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -4,14 +4,19 @@ use super::{
     Service,
     error::ServiceError,
     text::{escape_input, format_time},
+    to_u32,
     writer::{ChangeContext, Written},
 };
-use crate::events::Backlog;
+use crate::{caller::Caller, events::Backlog};
 use netguard_cluster::wall_clock::now;
 use netguard_core::time::Timestamp;
 use netguard_ledger::{
     COORDINATOR_OUTPUTS, Command, Outcome, OutputActivity, OutputState, RefusedEvent, Relay, RelayAction,
     RelayAnswer, RelayCommand,
+};
+use netguard_proto::{
+    convert::wire_time,
+    v1::{self, output_activity::State},
 };
 use std::time::Duration;
 use tokio::time::timeout;
@@ -22,30 +27,28 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(40);
 /// Time for which an output is listed that the running relay does not have.
 const LISTED_FOR: Duration = Duration::from_secs(7 * 86_400);
 
-/// An output, with the events that its target has not received yet.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ListedOutput {
-    pub(crate) name: String,
-    pub(crate) state: OutputState,
-    pub(crate) backlog: Backlog,
-}
-
-/// All outputs, by name.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct OutputList {
-    pub(crate) outputs: Vec<ListedOutput>,
-    /// The relay that sends.
-    pub(crate) relay: Option<String>,
-}
-
 impl Service {
-    pub(crate) async fn outputs(&self) -> OutputList {
+    pub(crate) async fn list_outputs(
+        &self,
+        _: &Caller,
+        _: v1::ListOutputsRequest,
+    ) -> Result<v1::ListOutputsResponse, ServiceError> {
         let (ledger, now) = (self.ledger(), now());
         let mut outputs = Vec::new();
         for (name, state) in listed(ledger.relay(), now) {
-            outputs.push(ListedOutput { name, backlog: self.backlog_of(&state).await, state });
+            let backlog = self.backlog_of(&state).await;
+            outputs.push(v1::Output {
+                name,
+                activity: Some(write_activity(&state.activity)),
+                delivered: state.delivered,
+                waiting: backlog.events,
+                oldest_waiting: wire_time(backlog.oldest),
+                refused: to_u32(state.refused.size()),
+                reported_at: state.reported_at.as_micros(),
+            });
         }
-        OutputList { outputs, relay: ledger.relay().lease(now).map(|lease| lease.holder.clone()) }
+        let relay = ledger.relay().lease(now).map(|lease| lease.holder.clone()).unwrap_or_default();
+        Ok(v1::ListOutputsResponse { outputs, relay })
     }
 
     async fn backlog_of(&self, output: &OutputState) -> Backlog {
@@ -55,18 +58,49 @@ impl Service {
     }
 
     /// Returns the events that the target of an output refused, oldest first.
-    pub(crate) fn refused_events(&self, output: &str) -> Result<Vec<RefusedEvent>, ServiceError> {
+    pub(crate) async fn list_refused_events(
+        &self,
+        _: &Caller,
+        request: v1::ListRefusedEventsRequest,
+    ) -> Result<v1::ListRefusedEventsResponse, ServiceError> {
+        let output = &request.output;
         let ledger = self.ledger();
         let known = ledger.relay().output(output).ok_or_else(|| unknown_output(output))?;
         let mut refused: Vec<_> = known.refused.values().cloned().collect();
         refused.sort_by_key(|event| event.at);
-        Ok(refused)
+        Ok(v1::ListRefusedEventsResponse { events: refused.into_iter().map(write_refused).collect() })
+    }
+
+    pub(crate) async fn test_output(
+        &self,
+        by: ChangeContext,
+        request: v1::ChangeOutputRequest,
+    ) -> Result<Written, ServiceError> {
+        self.request_of_output(by, request.name, RelayAction::TestOutput).await
+    }
+
+    pub(crate) async fn retry_output(
+        &self,
+        by: ChangeContext,
+        request: v1::ChangeOutputRequest,
+    ) -> Result<Written, ServiceError> {
+        let action = if request.forget { RelayAction::Forget } else { RelayAction::Retry };
+        self.request_of_output(by, request.name, action).await
+    }
+
+    pub(crate) async fn replay_output(
+        &self,
+        by: ChangeContext,
+        request: v1::ChangeOutputRequest,
+    ) -> Result<Written, ServiceError> {
+        let since = now().saturating_sub(Duration::from_secs(request.since_seconds));
+        self.request_of_output(by, request.name, RelayAction::Replay { since }).await
     }
 
     /// Makes the relay carry out a request about an output, and returns its answer.
     ///
     /// Errors: there is no such output, or a replay would skip events; see also [`Self::request_of_relay`].
-    pub(crate) async fn request_of_output(
+    async fn request_of_output(
         &self,
         by: ChangeContext,
         name: String,
@@ -176,6 +210,21 @@ fn unknown_output(name: &str) -> ServiceError {
         "no relay has an output `{}`: `netguard-admin outputs` lists them",
         escape_input(name)
     ))
+}
+
+/// Converts what an output does.
+fn write_activity(activity: &OutputActivity) -> v1::OutputActivity {
+    let state = match activity {
+        OutputActivity::Sending => State::Sending,
+        OutputActivity::Waiting { .. } => State::Waiting,
+        OutputActivity::Paused { .. } => State::Paused,
+    };
+    v1::OutputActivity { state: state.into(), why: activity.why().to_owned() }
+}
+
+/// Converts an event that a target refused.
+fn write_refused(event: RefusedEvent) -> v1::RefusedEvent {
+    v1::RefusedEvent { id: event.id, reason: event.reason, at: event.at.as_micros() }
 }
 
 #[cfg(test)]

@@ -1,12 +1,18 @@
 //! Lists past events, newest first.
 
-use super::{Service, decisions::page_size, error::ServiceError, watch::check_types};
+use super::{Service, decisions::page_size, error::ServiceError, text, watch::check_types};
 use crate::{
-    events::{EventFilter, FoundEvents},
+    caller::Caller,
+    events::{EventFilter, WatchedEvent},
     history::Cursor,
-    redaction::Redaction,
 };
-use netguard_core::{event::Severity, time::Timestamp};
+use netguard_cluster::wall_clock::now;
+use netguard_core::time::Timestamp;
+use netguard_proto::{
+    convert::{self, wire_time},
+    v1,
+};
+use std::time::Duration;
 
 /// Number of events on a page: by default, and at most.
 const DEFAULT_PAGE: usize = 100;
@@ -14,32 +20,21 @@ const MAX_PAGE: usize = 1_000;
 /// The longest text to search, in bytes.
 const MAX_SEARCH_BYTES: usize = 200;
 
-/// Selects past events.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct EventQuery {
-    /// The event types. None stand for all.
-    pub(crate) types: Vec<String>,
-    /// A text that occurs in a value of the event, whatever its case. Empty: all events match.
-    pub(crate) search: String,
-    pub(crate) since: Option<Timestamp>,
-    /// The first moment after the period.
-    pub(crate) until: Option<Timestamp>,
-    /// The lowest severity.
-    pub(crate) severity: Option<Severity>,
-    /// 0: the default.
-    pub(crate) limit: u32,
-    /// The end of the previous page.
-    pub(crate) before: Option<Cursor>,
-}
-
 impl Service {
     /// Returns a page of the events that have happened. Its search is limited, so it can be short although there are more.
-    pub(crate) async fn past_events(
+    pub(crate) async fn list_events(
         &self,
-        redaction: Redaction,
-        query: EventQuery,
-    ) -> Result<FoundEvents, ServiceError> {
-        let EventQuery { types, search, since, until, severity, limit, before } = query;
+        caller: &Caller,
+        request: v1::ListEventsRequest,
+    ) -> Result<v1::ListEventsResponse, ServiceError> {
+        let severity = convert::severity(request.severity());
+        let v1::ListEventsRequest { types, search, since_seconds, limit, page, until, .. } = request;
+        let before = match page.as_str() {
+            "" => None,
+            page => Some(page.parse::<Cursor>().map_err(|_| text::not_a_page(page))?),
+        };
+        let since = (since_seconds > 0).then(|| now().saturating_sub(Duration::from_secs(since_seconds)));
+        let until = (until > 0).then_some(Timestamp::from_micros(until));
         check_types(&types)?;
         if search.len() > MAX_SEARCH_BYTES {
             return Err(ServiceError::invalid(format!("a search has at most {MAX_SEARCH_BYTES} bytes")));
@@ -51,11 +46,16 @@ impl Service {
             until,
             severity,
             before,
-            redaction,
+            redaction: self.redaction(caller),
         };
         // The semaphore is never closed.
         let _permit = self.shared.searches.acquire().await.ok();
         let limit = page_size(limit, DEFAULT_PAGE, MAX_PAGE);
-        Ok(self.shared.pipeline.events().find_past(&filter, limit).await)
+        let found = self.shared.pipeline.events().find_past(&filter, limit).await;
+        Ok(v1::ListEventsResponse {
+            events: found.events.iter().map(WatchedEvent::to_wire).collect(),
+            next_page: found.next.as_ref().map(ToString::to_string).unwrap_or_default(),
+            searched_to: wire_time(found.searched_to),
+        })
     }
 }

@@ -7,6 +7,7 @@ use super::{
     error::ServiceError,
     past_query::{MICROS, PastView, selection, unreadable, write_lists, write_location},
 };
+use crate::caller::Caller;
 use netguard_proto::v1;
 use netguard_report::{CountQuery, Ranked, Ranking, Report, Selection, Step, Tally};
 
@@ -16,6 +17,14 @@ const MAX_TOP: usize = 1_000;
 const MAX_STEPS: usize = 1_000;
 
 impl Service {
+    pub(crate) async fn get_report(
+        &self,
+        _: &Caller,
+        request: v1::GetReportRequest,
+    ) -> Result<v1::Report, ServiceError> {
+        self.past_report(request).await
+    }
+
     /// Returns the report of a period.
     ///
     /// Errors: the request is not valid, or the index cannot be read.

@@ -1,15 +1,19 @@
 //! The cluster's state in one response: decisions, agents, coordinators and conditions that need attention.
 
 mod attention;
+mod message;
 mod spared;
 
 use super::{
     Service,
-    host_logs::{HostLog, MAX_GROUPS, host_logs, host_services},
+    error::ServiceError,
+    host_logs::{MAX_GROUPS, host_logs, host_services},
+    to_u32,
 };
 use crate::{
+    caller::Caller,
     conditions::{HostCondition, explain, has_channels, of_components, of_ledger},
-    content::{IncompletePack, incomplete_packs},
+    content::incomplete_packs,
     enforcement::agents::{COMPONENT_ROLE, Fleet},
 };
 use netguard_cluster::{
@@ -20,7 +24,7 @@ use netguard_core::{identity::Role, policy::Mode, shard::NodeId, time::Timestamp
 use netguard_ledger::Ledger;
 use netguard_proto::{
     convert::{AgentStatus, Condition},
-    v1::{EvidenceTotals, HostService, SafetyLimits},
+    v1::{self, SafetyLimits},
 };
 use std::collections::{BTreeMap, HashSet};
 
@@ -32,57 +36,6 @@ const MAX_TEXTS: usize = 3;
 /// Appended to the last text shown, if it also stands for hosts that reported others.
 const DETAILS_DIFFER: &str = "; the details differ: see `netguard-admin -o json responders`";
 
-/// The state of the cluster.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) struct ClusterStatus {
-    pub(crate) cluster: String,
-    pub(crate) revision: u64,
-    pub(crate) mode: &'static str,
-    /// Number of decisions that are enforced, and of those that are only shown.
-    pub(crate) decisions: usize,
-    pub(crate) simulated: usize,
-    pub(crate) allowlist: usize,
-    pub(crate) sensors: AgentCounts,
-    pub(crate) responders: AgentCounts,
-    pub(crate) decoys: AgentCounts,
-    /// Connected responders whose kernels enforce everything up to `revision`.
-    pub(crate) responders_effective: usize,
-    /// Those that lack only changes of the last seconds.
-    pub(crate) responders_catching_up: usize,
-    pub(crate) leader: Option<NodeId>,
-    pub(crate) term: u64,
-    pub(crate) coordinators: Vec<CoordinatorStatus>,
-    /// Whether the clocks of the coordinators differ and no majority agrees.
-    pub(crate) clocks_differ: bool,
-    pub(crate) answered_by: NodeId,
-    /// Rollouts that are limited to their canaries.
-    pub(crate) rollouts: usize,
-    /// Conditions that an operator has to resolve.
-    pub(crate) conditions: Vec<HostCondition>,
-    /// The hosts with agents that are not connected.
-    pub(crate) absent: Vec<HostCondition>,
-    pub(crate) critical_alerts: Vec<String>,
-    pub(crate) backup_warning: String,
-    pub(crate) budget: netguard_daemon::budget::Budget,
-    pub(crate) collects_no_signs: bool,
-    /// Whether no channel for alerts is set up.
-    pub(crate) no_alert_channel: bool,
-    /// The cluster was upgraded, and nobody has chosen a mode for the strict thresholds since.
-    pub(crate) simulates_strict_thresholds: bool,
-    /// The configuration file of `netguard run`, or empty.
-    pub(crate) settings_file: String,
-    /// Packs for sensors with disabled parsers or rules.
-    pub(crate) incomplete_packs: Vec<IncompletePack>,
-    /// The logs that connected sensors read, or cannot read.
-    pub(crate) logs: Vec<HostLog>,
-    pub(crate) services: Vec<HostService>,
-    pub(crate) more_logs_and_services: usize,
-    pub(crate) evidence: EvidenceTotals,
-    pub(crate) limits: SafetyLimits,
-    /// The version that the coordinators use among each other.
-    pub(crate) cluster_version: u16,
-}
-
 /// The agents of one role.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct AgentCounts {
@@ -93,30 +46,12 @@ pub(crate) struct AgentCounts {
     pub(crate) gone: usize,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct CoordinatorStatus {
-    pub(crate) id: NodeId,
-    /// The name of its host, or empty.
-    pub(crate) host: String,
-    pub(crate) peer_address: String,
-    pub(crate) agent_address: String,
-    /// "voter" or "learner".
-    pub(crate) membership: &'static str,
-    pub(crate) leader: bool,
-    pub(crate) live: bool,
-    /// The acknowledged log index; 0 if only the leader knows it.
-    pub(crate) matched: u64,
-    /// By how many milliseconds its clock is ahead of the majority's, if that is known.
-    pub(crate) clock_ahead_ms: i64,
-    pub(crate) clock_off: bool,
-    /// The newest version that its program can use, if it has answered.
-    pub(crate) newest_version: Option<u16>,
-    /// The agents that are connected to it, if it has answered.
-    pub(crate) agents: Option<usize>,
-}
-
 impl Service {
-    pub(crate) async fn status(&self) -> ClusterStatus {
+    pub(crate) async fn get_status(
+        &self,
+        _: &Caller,
+        _: v1::GetStatusRequest,
+    ) -> Result<v1::Status, ServiceError> {
         let shared = &self.shared;
         let fleet = self.fleet().await;
         let ledger = shared.consensus.ledger();
@@ -142,46 +77,61 @@ impl Service {
             wall_clock::now(),
         );
         let [sensors, responders, decoys] = counts.by_role;
-        ClusterStatus {
+        Ok(v1::Status {
             cluster: shared.node.cluster.clone(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
             revision: ledger.revision(),
-            mode: ledger.policy().mode.name(),
-            decisions: ledger.decision_count() - simulated,
-            simulated,
-            allowlist: ledger.allowlist_count(),
-            sensors,
-            responders,
-            decoys,
-            responders_effective: counts.effective,
-            responders_catching_up: counts.catching_up,
-            leader: view.leader,
+            mode: ledger.policy().mode.name().to_owned(),
+            decisions: (ledger.decision_count() - simulated) as u64,
+            simulated: simulated as u64,
+            allowlist: ledger.allowlist_count() as u64,
+            sensors: to_u32(sensors.enrolled),
+            sensors_connected: to_u32(sensors.connected),
+            sensors_gone: to_u32(sensors.gone),
+            responders: to_u32(responders.enrolled),
+            responders_connected: to_u32(responders.connected),
+            responders_gone: to_u32(responders.gone),
+            decoys: to_u32(decoys.enrolled),
+            decoys_connected: to_u32(decoys.connected),
+            responders_effective: to_u32(counts.effective),
+            responders_catching_up: to_u32(counts.catching_up),
+            leader: view.leader.unwrap_or_default(),
             term: view.term,
             coordinators: coordinators(&ledger, &view, &clocks, &counts, &fleet.silent),
             clocks_differ: !clocks.has_majority && clocks.ahead.len() * 2 > view.voters.len(),
             answered_by: view.node_id,
-            rollouts: ledger.pending_rollouts().count(),
+            rollouts: to_u32(ledger.pending_rollouts().count()),
             conditions: conditions(counts.exceptions.iter())
                 .into_iter()
                 .chain(reported)
                 .chain(derived)
+                .map(Into::into)
                 .collect(),
             no_alert_channel: !(may_have_relay && has_channels(&ledger, wall_clock::now())),
             simulates_strict_thresholds: ledger.policy().strict_thresholds.is_none()
                 && ledger.policy().strict_mode() == Mode::Simulate,
             settings_file: shared.pipeline.agents().components().settings_file().unwrap_or_default(),
-            incomplete_packs: incomplete_packs(&ledger, shared.pipeline.content()),
+            incomplete_packs: incomplete_packs(&ledger, shared.pipeline.content())
+                .into_iter()
+                .map(Into::into)
+                .collect(),
             services,
-            logs,
-            more_logs_and_services,
-            evidence,
-            limits: SafetyLimits { decisions_per_minute: ledger.decision_limit() },
+            logs: logs.into_iter().map(Into::into).collect(),
+            more_logs_and_services: to_u32(more_logs_and_services),
+            evidence: Some(evidence),
+            limits: Some(SafetyLimits { decisions_per_minute: ledger.decision_limit() }),
             collects_no_signs: !ledger.collects_signs(),
-            cluster_version: ledger.version(),
-            absent: attention::absent(&ledger, &fleet, wall_clock::now()),
+            cluster_version: ledger.version().into(),
+            absent: attention::absent(&ledger, &fleet, wall_clock::now())
+                .into_iter()
+                .map(Into::into)
+                .collect(),
             critical_alerts: attention::critical_alerts(&ledger, wall_clock::now()),
             backup_warning: shared.backups.warning(),
-            budget: shared.pipeline.budget,
-        }
+            memory_budget: shared.pipeline.budget.memory.map_or(0, |size| size.0),
+            disk_budget: shared.pipeline.budget.disk.map_or(0, |size| size.0),
+            locations: Some(self.location_source()),
+        })
     }
 }
 
@@ -295,23 +245,23 @@ fn coordinators(
     clocks: &ClockDifferences,
     counts: &Counts,
     silent: &[NodeId],
-) -> Vec<CoordinatorStatus> {
+) -> Vec<v1::Coordinator> {
     let member = |id: &NodeId, membership: &'static str| {
         let (peer_address, agent_address) = view.addresses.get(id).cloned().unwrap_or_default();
-        CoordinatorStatus {
+        v1::Coordinator {
             id: *id,
             host: netguard_cluster::members::host_of(ledger, &view.addresses, *id).unwrap_or_default(),
             agents: (view.live.contains(id) && !silent.contains(id))
-                .then(|| counts.by_coordinator.get(id).copied().unwrap_or_default()),
+                .then(|| to_u32(counts.by_coordinator.get(id).copied().unwrap_or_default())),
             peer_address,
             agent_address,
-            membership,
+            membership: membership.to_owned(),
             leader: view.leader == Some(*id),
             live: view.live.contains(id),
             matched: view.matched.get(id).copied().unwrap_or_default(),
             clock_ahead_ms: clocks.ahead.get(id).map_or(0, |ahead| ahead / 1_000),
             clock_off: clocks.is_off(*id),
-            newest_version: view.newest_versions.get(id).copied(),
+            newest_version: view.newest_versions.get(id).copied().map_or(0, u32::from),
         }
     };
     let voters = view.voters.iter().map(|id| member(id, "voter"));

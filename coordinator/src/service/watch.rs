@@ -1,11 +1,17 @@
 //! Streams events to people and to programs.
 
 use super::{Service, error::ServiceError};
-use crate::events::{EventStream, StreamStart, WatchedEvent};
+use crate::{
+    events::{EventStream, StreamStart, WatchedEvent},
+    history::Cursor,
+};
+use netguard_cluster::wall_clock::now;
+use netguard_proto::v1;
 use std::{
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
+    time::Duration,
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_stream::Stream;
@@ -22,20 +28,18 @@ pub(crate) struct FilteredEvents {
     _permit: OwnedSemaphorePermit,
 }
 
-/// What a client wants to watch.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct WatchQuery {
-    pub(crate) start: StreamStart,
-    /// End after the events that have happened.
-    pub(crate) until_now: bool,
-    /// The event types. None stand for all.
-    pub(crate) types: Vec<String>,
-}
-
 impl Service {
-    /// Returns the events that a client wants.
-    pub(crate) fn watch(&self, query: WatchQuery) -> Result<FilteredEvents, ServiceError> {
-        let WatchQuery { start, until_now, types } = query;
+    /// Returns the events that a client wants. A cursor takes precedence over a period.
+    pub(crate) fn watch(&self, request: v1::WatchRequest) -> Result<FilteredEvents, ServiceError> {
+        let v1::WatchRequest { after, types, since_seconds, until_now } = request;
+        let start = match (after.as_str(), since_seconds) {
+            ("", 0) => StreamStart::Now,
+            ("", seconds) => StreamStart::Since(now().saturating_sub(Duration::from_secs(seconds))),
+            (text, _) => {
+                let cursor = text.parse::<Cursor>();
+                StreamStart::After(cursor.map_err(|error| ServiceError::invalid(error.to_string()))?)
+            }
+        };
         check_types(&types)?;
         let permit = permit(&self.shared.watches)?;
         let events = self.shared.pipeline.events().stream(start, until_now);

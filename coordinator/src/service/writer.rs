@@ -15,6 +15,7 @@ use netguard_core::{
 };
 use netguard_daemon::telemetry::{set_parent, traceparent_of};
 use netguard_ledger::{Actor, Applied, Command, Outcome, Request, RequestId};
+use netguard_proto::v1;
 use sha2::{Digest, Sha256};
 use tracing::Instrument;
 
@@ -176,5 +177,13 @@ impl Writer {
             return Err(ServiceError::precondition("a change of the cluster's members has no preview"));
         }
         Ok(change(self.consensus.clone(), self.actor()).instrument(self.span.clone()).await?)
+    }
+}
+
+impl From<Written> for v1::WriteResponse {
+    fn from(written: Written) -> Self {
+        let Written { revision, log_index, outcome, decisions, total, notes } = written;
+        let decisions = decisions.into_iter().map(Into::into).collect();
+        Self { revision, log_index, outcome, decisions, notes, total }
     }
 }

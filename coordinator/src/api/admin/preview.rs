@@ -33,12 +33,12 @@ impl Admin {
         if let Err(denied) = check_role(&caller, change.rules().method) {
             return Ok(refused(denied.status().message()));
         }
-        let earlier = Self { service: self.service.on_copy(), ..self.clone() };
+        let earlier = Self { service: self.service.on_copy() };
         for change in after.into_iter().take(MAX_EARLIER).filter_map(|it| it.change) {
             check_role(&caller, change.rules().method).map_err(|denied| denied.status())?;
             change.hand_to(&earlier, metadata.clone(), extensions.clone()).await?;
         }
-        let trial = Self { service: earlier.service.on_copy(), ..self.clone() };
+        let trial = Self { service: earlier.service.on_copy() };
         match change.hand_to(&trial, metadata, extensions).await {
             Ok(answer) => Ok(with_outcome(trial.service.into_preview().await?, answer.into())),
             Err(status) if is_refusal(status.code()) => Ok(refused(status.message())),

@@ -1,14 +1,11 @@
-//! Requests of admins → domain types.
+//! Splits the requests of admins into their metadata, their messages and their uploads.
 
 use crate::{
     caller::Caller,
-    events::StreamStart,
-    history::Cursor,
-    service::{error::ServiceError, past_events::EventQuery, text, watch::WatchQuery, writer::ChangeContext},
+    service::{error::ServiceError, writer::ChangeContext},
 };
 use bytes::Bytes;
-use netguard_cluster::wall_clock::now;
-use netguard_core::{content::WantedContent, time::Timestamp};
+use netguard_core::content::WantedContent;
 use netguard_daemon::telemetry::TRACEPARENT;
 use netguard_intel::MAX_FEED_BYTES;
 use netguard_proto::{
@@ -17,7 +14,6 @@ use netguard_proto::{
     convert,
     v1::{self, add_content_request::Of},
 };
-use std::time::Duration;
 use tokio_stream::{Stream, StreamExt as _};
 use tonic::{Request, Status, Streaming, metadata::MetadataValue};
 
@@ -86,31 +82,4 @@ pub(super) fn split<T: ChangeMetadata>(request: Request<T>) -> Result<(ChangeCon
         given => given,
     };
     Ok((ChangeContext { caller, request_id, traceparent }, request))
-}
-
-/// Reads which events a client wants. A cursor takes precedence over a period.
-pub(super) fn watch_query(request: v1::WatchRequest) -> Result<WatchQuery, ServiceError> {
-    let v1::WatchRequest { after, types, since_seconds, until_now } = request;
-    let start = match (after.as_str(), since_seconds) {
-        ("", 0) => StreamStart::Now,
-        ("", seconds) => StreamStart::Since(now().saturating_sub(Duration::from_secs(seconds))),
-        (text, _) => {
-            let cursor = text.parse::<Cursor>();
-            StreamStart::After(cursor.map_err(|error| ServiceError::invalid(error.to_string()))?)
-        }
-    };
-    Ok(WatchQuery { start, until_now, types })
-}
-
-/// Reads which past events a client wants.
-pub(super) fn event_query(request: v1::ListEventsRequest) -> Result<EventQuery, ServiceError> {
-    let severity = netguard_proto::convert::severity(request.severity());
-    let v1::ListEventsRequest { types, search, since_seconds, limit, page, until, .. } = request;
-    let before = match page.as_str() {
-        "" => None,
-        page => Some(page.parse::<Cursor>().map_err(|_| text::not_a_page(page))?),
-    };
-    let since = (since_seconds > 0).then(|| now().saturating_sub(Duration::from_secs(since_seconds)));
-    let until = (until > 0).then_some(Timestamp::from_micros(until));
-    Ok(EventQuery { types, search, since, until, severity, limit, before })
 }
