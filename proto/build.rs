@@ -56,6 +56,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let pool = compiler.descriptor_pool();
     let methods = operations::methods(&pool)?;
     std::fs::write(out.join("methods.rs"), operations::role_table(&methods))?;
+    std::fs::write(out.join("forwarded_calls.rs"), operations::forwarded_calls(&methods))?;
     std::fs::write(out.join("change.rs"), operations::changes(&pool, &methods)?)?;
     std::fs::write(out.join("change_metadata.rs"), operations::change_metadata(&methods))?;
     let mut builder = prost_build::Config::new();

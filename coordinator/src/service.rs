@@ -1,4 +1,4 @@
-//! What people and their programs can see and change, whatever protocol their front end speaks.
+//! What people and their programs can see and change: the operations of `AdminService`.
 //!
 //! * [`status`], [`explain`], [`detections`], [`flows`], [`watch`], [`past_events`], [`audit`] show the cluster, and
 //!   [`freshness`] whether that is current
@@ -16,9 +16,9 @@
 //!   and [`changes`] reports what pages have to read again
 //! * [`writer`] commits every change; [`error`] says why a request failed; [`text`] parses what operators type
 //!
-//! Invariants: functions take and return domain types, and a front end only converts them, as [`crate::api::admin`]
-//! does for gRPC. The caller was authorised before, by the role table of [`crate::api::authorise`], in which each
-//! operation has one row for all front ends. Every text is validated before it reaches the ledger.
+//! Invariants: an operation has the name of its `rpc`, and takes its request message, after the [`Caller`] of a read or the
+//! [`writer::ChangeContext`] of a change. The caller was authorised before, by the role table of [`crate::api::authorise`].
+//! Every text is validated before it reaches the ledger.
 
 mod access;
 mod access_preview;

@@ -1,5 +1,6 @@
 //! Generates what follows from the option `rules` of each `rpc`, for `src/methods.rs` and `src/change.rs`.
 
+use crate::services::snake_case;
 use protox::prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor, ReflectMessage as _, Value};
 use std::collections::BTreeSet;
 
@@ -35,6 +36,10 @@ impl Method {
         self.rpc.parent_service().full_name() == ADMIN_SERVICE
     }
 
+    fn is_streaming(&self) -> bool {
+        self.rpc.is_client_streaming() || self.rpc.is_server_streaming()
+    }
+
     /// Returns its `MethodRules` as an expression.
     fn row(&self) -> String {
         let Self { rpc, role, .. } = self;
@@ -43,7 +48,7 @@ impl Method {
              is_expensive: {}, cost: {}, accepts_expired: {} }}",
             rpc.parent_service().full_name(),
             rpc.name(),
-            rpc.is_client_streaming() || rpc.is_server_streaming(),
+            self.is_streaming(),
             self.is("read_only"),
             self.is("expensive"),
             self.rule("cost").as_u32().unwrap_or_default().max(1),
@@ -119,4 +124,23 @@ pub(crate) fn changes(pool: &DescriptorPool, methods: &[Method]) -> Result<Strin
 pub(crate) fn change_metadata(methods: &[Method]) -> String {
     let changes = methods.iter().filter(|method| method.is_for_admins() && !method.is("read_only"));
     changes.map(Method::change_metadata).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Returns the definition of the macro `forwarded_calls`.
+pub(crate) fn forwarded_calls(methods: &[Method]) -> String {
+    let mut calls = String::new();
+    for method in methods {
+        if !method.is_for_admins() || method.is_streaming() || method.is("own_handler") {
+            continue;
+        }
+        let kind = if method.is("read_only") { "read" } else { "change" };
+        let (name, request, response) =
+            (snake_case(method.rpc.name()), method.rpc.input(), method.rpc.output());
+        calls += &format!("$forward!({kind} {name}({}) -> {});\n", request.name(), response.name());
+    }
+    format!(
+        "/// Calls a macro for each call of `AdminService` whose handler is generated.
+        #[macro_export]
+        macro_rules! forwarded_calls {{ ($forward:ident) => {{\n{calls}}}; }}\n"
+    )
 }

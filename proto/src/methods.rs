@@ -101,6 +101,7 @@ macro_rules! role_table {
 }
 
 include!(concat!(env!("OUT_DIR"), "/methods.rs"));
+include!(concat!(env!("OUT_DIR"), "/forwarded_calls.rs"));
 
 /// Returns the row of a method, if it has one.
 #[must_use]

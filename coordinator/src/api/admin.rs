@@ -1,9 +1,9 @@
-//! `AdminService`: the operations of `crate::service` over gRPC. It only converts.
+//! `AdminService`: the operations of `crate::service` over gRPC.
 //!
 //! Invariants: a caller who reaches a handler has the role for it (see [`crate::api::authorise`]); a write is
 //! answered after it was applied, with its outcome or the reason of its refusal.
 //!
-//! The file is long because the methods of one service have to be in one block. `requests` and `responses` convert.
+//! Only calls with a stream or with the rule `own_handler` have a handler here. The others are generated from `admin.proto`.
 
 mod preview;
 mod requests;
@@ -84,8 +84,7 @@ fn written<T>(result: Result<impl Into<T>, ServiceError>) -> RpcResult<T> {
     Ok(Response::new(result?.into()))
 }
 
-/// Defines the handler of a change that needs no conversion. It calls the method of [`Service`] with the same name, with
-/// the caller and either the listed fields or the whole request.
+/// Defines a handler that gives the caller and the request to the method of [`Service`] with the same name.
 macro_rules! forward {
     (read $name:ident($request:ident) -> $response:ty) => {
         async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
@@ -100,18 +99,6 @@ macro_rules! forward {
             written(self.service.$name(by, request).await)
         }
     };
-    ($name:ident($request:ident { $($field:ident),* }) -> $response:ty) => {
-        async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
-            let (by, $request { $($field),* }) = split(request)?;
-            written(self.service.$name(by, $($field),*).await)
-        }
-    };
-    ($name:ident($request:ident) -> $response:ty) => {
-        async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
-            let (by, request) = split(request)?;
-            written(self.service.$name(by, request).await)
-        }
-    };
 }
 
 impl admin_service_server::AdminService for Admin {
@@ -120,98 +107,7 @@ impl admin_service_server::AdminService for Admin {
     type ExportContentStream = crate::content::Parts;
     type SaveSnapshotStream = Pin<Box<dyn Stream<Item = Result<BackupPart, GrpcStatus>> + Send>>;
 
-    forward!(read list_alerts(ListAlertsRequest) -> ListAlertsResponse);
-    forward!(change acknowledge_alert(AcknowledgeAlertRequest) -> WriteResponse);
-    forward!(change resolve_alert(ResolveAlertRequest) -> WriteResponse);
-    forward!(change silence_alerts(SilenceAlertsRequest) -> WriteResponse);
-    forward!(read list_silences(ListSilencesRequest) -> ListSilencesResponse);
-    forward!(change end_silence(EndSilenceRequest) -> WriteResponse);
-    forward!(read list_channels(ListChannelsRequest) -> ListChannelsResponse);
-    forward!(change set_channel(SetChannelRequest) -> WriteResponse);
-    forward!(change remove_channel(RemoveChannelRequest) -> WriteResponse);
-    forward!(change test_channel(TestChannelRequest) -> WriteResponse);
-    forward!(change block(BlockRequest) -> WriteResponse);
-    forward!(change unblock(UnblockRequest) -> WriteResponse);
-    forward!(change import(ImportRequest) -> ImportResponse);
-    forward!(read explain(ExplainRequest) -> Explanation);
-    forward!(change forget(ForgetRequest) -> WriteResponse);
-    forward!(read list_detections(ListDetectionsRequest) -> ListDetectionsResponse);
-    forward!(read list_rollouts(ListRolloutsRequest) -> ListRolloutsResponse);
-    forward!(change promote_rollout(EndRolloutRequest) -> WriteResponse);
-    forward!(change revert_rollout(EndRolloutRequest) -> WriteResponse);
-    forward!(change add_allowlist(AllowlistEntry) -> WriteResponse);
-    forward!(change remove_allowlist(RemoveAllowlistRequest) -> WriteResponse);
-    forward!(read check_allowlist(CheckAllowlistRequest) -> CheckAllowlistResponse);
-    forward!(read list_allowlist(ListAllowlistRequest) -> ListAllowlistResponse);
-    forward!(change import_allowlist(ImportAllowlistRequest) -> ImportAllowlistResponse);
-    forward!(read get_policy(GetPolicyRequest) -> PolicyDocument);
-    forward!(change apply_policy(ApplyPolicyRequest) -> WriteResponse);
-    forward!(read get_access(GetAccessRequest) -> AccessOverview);
-    forward!(change accept_ranges(AcceptRangesRequest) -> WriteResponse);
-    forward!(read list_suspects(ListSuspectsRequest) -> Suspects);
-    forward!(change expect_peer(ExpectPeerRequest) -> WriteResponse);
-    forward!(read list_contents(ListContentsRequest) -> ListContentsResponse);
-    forward!(change promote_content(ChangeContentRequest) -> WriteResponse);
-    forward!(change roll_back_content(ChangeContentRequest) -> WriteResponse);
-    forward!(change remove_content(ChangeContentRequest) -> WriteResponse);
-    forward!(change set_feed(SetFeedRequest) -> WriteResponse);
-    forward!(change change_feed(ChangeFeedRequest) -> WriteResponse);
-    forward!(read list_feeds(ListFeedsRequest) -> ListFeedsResponse);
-    forward!(read list_indicators(ListIndicatorsRequest) -> ListIndicatorsResponse);
-    forward!(read list_campaigns(ListCampaignsRequest) -> ListCampaignsResponse);
-    forward!(read list_agents(ListAgentsRequest) -> ListAgentsResponse);
-    forward!(change revoke_agent(RevokeAgentRequest) -> WriteResponse);
-    forward!(change prune_agents(PruneAgentsRequest) -> PruneAgentsResponse);
-    forward!(change accept_networks(AcceptNetworksRequest) -> WriteResponse);
-    forward!(change create_token(CreateTokenRequest) -> CreateTokenResponse);
-    forward!(read list_tokens(ListTokensRequest) -> ListTokensResponse);
-    forward!(change revoke_token(RevokeTokenRequest) -> WriteResponse);
-    forward!(change remove_host(RemoveHostRequest) -> WriteResponse);
-    forward!(change rename_host(RenameHostRequest) -> WriteResponse);
-    forward!(change replace_host(ReplaceHostRequest) -> CreateTokenResponse);
-    forward!(change label_host(LabelHostRequest) -> WriteResponse);
-    forward!(read list_labels(ListLabelsRequest) -> ListLabelsResponse);
-    forward!(change add_coordinator(AddCoordinatorRequest) -> WriteResponse);
-    forward!(change replace_coordinator(ReplaceCoordinatorRequest) -> WriteResponse);
-    forward!(change remove_coordinator(RemoveCoordinatorRequest) -> WriteResponse);
-    forward!(change upgrade_cluster(UpgradeClusterRequest) -> WriteResponse);
-    forward!(read list_admins(ListAdminsRequest) -> ListAdminsResponse);
-    forward!(change change_admins(ChangeAdminsRequest) -> WriteResponse);
-    forward!(read get_authorities(GetAuthoritiesRequest) -> Authorities);
-    forward!(change rotate_authorities(RotateAuthoritiesRequest) -> WriteResponse);
-    forward!(change add_bouncer(AddBouncerRequest) -> AddBouncerResponse);
-    forward!(read list_bouncers(ListBouncersRequest) -> ListBouncersResponse);
-    forward!(change remove_bouncer(RemoveBouncerRequest) -> WriteResponse);
-    forward!(read list_decoys(ListDecoysRequest) -> ListDecoysResponse);
-    forward!(change set_decoy_port(SetDecoyPortRequest) -> WriteResponse);
-    forward!(read list_decoy_sessions(ListDecoySessionsRequest) -> ListDecoySessionsResponse);
-    forward!(change create_honeytoken(CreateHoneytokenRequest) -> CreateHoneytokenResponse);
-    forward!(read list_honeytokens(ListHoneytokensRequest) -> ListHoneytokensResponse);
-    forward!(change revoke_honeytoken(RevokeHoneytokenRequest) -> WriteResponse);
-    forward!(read list_models(ListModelsRequest) -> ListModelsResponse);
-    forward!(change train_model(TrainModelRequest) -> WriteResponse);
-    forward!(change activate_model(ActivateModelRequest) -> WriteResponse);
-    forward!(change switch_models(SwitchModelsRequest) -> WriteResponse);
-    forward!(read get_quality(GetQualityRequest) -> Quality);
-    forward!(change import_quality(ImportQualityRequest) -> WriteResponse);
-    forward!(change set_capture(SetCaptureRequest) -> WriteResponse);
-    forward!(read list_pauses(ListPausesRequest) -> ListPausesResponse);
-    forward!(change create_api_token(CreateApiTokenRequest) -> CreateApiTokenResponse);
-    forward!(read list_api_tokens(ListApiTokensRequest) -> ListApiTokensResponse);
-    forward!(change revoke_api_token(RevokeApiTokenRequest) -> WriteResponse);
-    forward!(read list_people(ListPeopleRequest) -> ListPeopleResponse);
-    forward!(change set_person(SetPersonRequest) -> SetPersonResponse);
-    forward!(change remove_person(RemovePersonRequest) -> WriteResponse);
-    forward!(change end_sessions(EndSessionsRequest) -> WriteResponse);
-    forward!(read get_status(GetStatusRequest) -> Status);
-    forward!(read list_audit(ListAuditRequest) -> ListAuditResponse);
-    forward!(read get_audit_chain(GetAuditChainRequest) -> AuditChain);
-    forward!(read get_report(GetReportRequest) -> Report);
-    forward!(read list_outputs(ListOutputsRequest) -> ListOutputsResponse);
-    forward!(read list_refused_events(ListRefusedEventsRequest) -> ListRefusedEventsResponse);
-    forward!(change test_output(ChangeOutputRequest) -> WriteResponse);
-    forward!(change retry_output(ChangeOutputRequest) -> WriteResponse);
-    forward!(change replay_output(ChangeOutputRequest) -> WriteResponse);
+    netguard_proto::forwarded_calls!(forward);
 
     async fn list_decisions(
         &self,
