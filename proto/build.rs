@@ -2,6 +2,8 @@
 
 #[path = "build/operations.rs"]
 mod operations;
+#[path = "build/rest.rs"]
+mod rest;
 #[path = "build/services.rs"]
 mod services;
 
@@ -61,6 +63,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     std::fs::write(out.join("change_metadata.rs"), operations::change_metadata(&methods))?;
     let mut builder = prost_build::Config::new();
     builder.service_generator(Box::new(services::Generator));
+    rest::derive_requests(&pool, &mut builder);
     for name in SHOWN_AS_JSON {
         let derive = "#[derive(serde::Serialize, schemars::JsonSchema)]";
         builder.type_attribute(format!(".netguard.v1.{name}"), derive);

@@ -177,7 +177,10 @@ where
 }
 
 /// Makes an operation that changes something. `make` returns the request for the cluster, which its preview gets too.
-fn change<Request>(row: Row, make: fn(&Context, Request) -> Change) -> Operation
+fn change<Request>(
+    row: Row,
+    make: impl Fn(&Context, Request) -> Change + Copy + Send + Sync + 'static,
+) -> Operation
 where
     Request: DeserializeOwned + JsonSchema + 'static,
 {
@@ -199,6 +202,14 @@ where
         change: Some(Box::new(change)),
         download: None,
     }
+}
+
+/// Makes an operation whose request is the message for the cluster. `variant` is that of its call.
+fn forward<Message>(row: Row, variant: fn(Message) -> Change) -> Operation
+where
+    Message: DeserializeOwned + JsonSchema + 'static,
+{
+    change(row, move |_: &Context, message| variant(message))
 }
 
 /// Makes an operation that changes a person.

@@ -13,6 +13,7 @@ pub mod ingest;
 pub mod json;
 pub mod methods;
 pub mod report;
+pub mod rest;
 
 // Generated code refers to other packages by their paths, so the modules have the same structure as the
 // packages.

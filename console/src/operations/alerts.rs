@@ -3,16 +3,15 @@
 use super::{
     Context, Failure,
     cluster::NoFields,
-    input::{Limit, Page, number, page_of},
+    input::{Limit, Page, page_of},
 };
 use http::StatusCode;
 use netguard_core::event::Severity;
 use netguard_proto::{
     json::{AlertDetails, Alerts, Channels, Silences},
     v1::{
-        AcknowledgeAlertRequest, EndSilenceRequest, ListAlertsRequest, ListChannelsRequest,
-        ListSilencesRequest, RemoveChannelRequest, ResolveAlertRequest, SetChannelRequest,
-        SilenceAlertsRequest, preview_request::Change,
+        ListAlertsRequest, ListChannelsRequest, ListSilencesRequest, ResolveAlertRequest, SetChannelRequest,
+        preview_request::Change,
     },
 };
 use schemars::JsonSchema;
@@ -71,7 +70,7 @@ pub(super) async fn list(context: Context, query: AlertList) -> Result<Page<Aler
 #[serde(deny_unknown_fields)]
 pub(super) struct AlertId {
     /// The number of an alert.
-    #[serde(deserialize_with = "number")]
+    #[serde(deserialize_with = "netguard_proto::rest::number")]
     id: u64,
 }
 
@@ -82,21 +81,6 @@ pub(super) async fn get(context: Context, AlertId { id }: AlertId) -> Result<Ale
     }
     let request = ListAlertsRequest { id, with_ended: true, limit: 1 };
     Ok(context.cluster().list_alerts(request).await?.into_inner().into())
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Acknowledge {
-    /// The number of an alert.
-    #[serde(deserialize_with = "number")]
-    id: u64,
-    /// For how long you take care of it. 0: until it is over.
-    #[serde(default)]
-    for_seconds: u64,
-}
-
-pub(super) fn acknowledge(_: &Context, Acknowledge { id, for_seconds }: Acknowledge) -> Change {
-    Change::AcknowledgeAlert(AcknowledgeAlertRequest { id, for_seconds })
 }
 
 #[derive(Debug, Clone, Copy, Deserialize, JsonSchema)]
@@ -111,7 +95,7 @@ pub(super) enum Verdict {
 #[serde(deny_unknown_fields)]
 pub(super) struct Resolve {
     /// The number of an alert.
-    #[serde(deserialize_with = "number")]
+    #[serde(deserialize_with = "netguard_proto::rest::number")]
     id: u64,
     /// What it was.
     verdict: Verdict,
@@ -178,17 +162,6 @@ pub(super) fn set_channel(_: &Context, channel: NewChannel) -> Change {
     })
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct ChannelName {
-    /// The name of the channel.
-    name: String,
-}
-
-pub(super) fn remove_channel(_: &Context, ChannelName { name }: ChannelName) -> Change {
-    Change::RemoveChannel(RemoveChannelRequest { name })
-}
-
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct SilenceList {
@@ -204,40 +177,4 @@ pub(super) async fn list_silences(
     let found: Silences = context.cluster().list_silences(ListSilencesRequest {}).await?.into_inner().into();
     let (silences, next) = page_of(found.silences, limit, &next, |silence| silence.id.to_string())?;
     Ok(Page { list: Silences { silences }, next })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NewSilence {
-    /// Alerts of this kind. At least one of `kind`, `source` and `host` is needed.
-    #[serde(default)]
-    kind: String,
-    /// Alerts whose attackers are all within this prefix.
-    #[serde(default)]
-    source: String,
-    /// Alerts about this host or group of hosts.
-    #[serde(default)]
-    host: String,
-    /// For how long.
-    for_seconds: u64,
-    /// Why, for everybody who reads the list.
-    #[serde(default)]
-    reason: String,
-}
-
-pub(super) fn silence(_: &Context, request: NewSilence) -> Change {
-    let NewSilence { kind, source, host, for_seconds, reason } = request;
-    Change::SilenceAlerts(SilenceAlertsRequest { kind, source, host, for_seconds, reason })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct SilenceId {
-    /// The number of a silence.
-    #[serde(deserialize_with = "number")]
-    id: u64,
-}
-
-pub(super) fn end_silence(_: &Context, SilenceId { id }: SilenceId) -> Change {
-    Change::EndSilence(EndSilenceRequest { id })
 }

@@ -2,7 +2,7 @@
 
 use super::{
     Context, Failure,
-    input::{Limit, Page, number, page_of},
+    input::{Limit, Page, page_of},
     report::limits,
 };
 use http::StatusCode;
@@ -169,7 +169,7 @@ pub(super) async fn list_rollouts(
 #[serde(deny_unknown_fields)]
 pub(super) struct EndRollout {
     /// The number of a rollout.
-    #[serde(deserialize_with = "number")]
+    #[serde(deserialize_with = "netguard_proto::rest::number")]
     id: u64,
     /// Why, for the audit trail.
     #[serde(default)]

@@ -155,22 +155,6 @@ impl JsonSchema for Limit {
     }
 }
 
-/// Reads a number in a path, where it is text.
-pub(super) fn number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum Written {
-        Number(u64),
-        Text(String),
-    }
-    match Written::deserialize(deserializer)? {
-        Written::Number(number) => Ok(number),
-        Written::Text(text) => {
-            text.parse().map_err(|_| D::Error::custom(format!("`{}` is not a number", text.escape_debug())))
-        }
-    }
-}
-
 /// A part of a list.
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(rename = "{T}Page")]
@@ -222,6 +206,7 @@ fn read_position(next: &str) -> Option<(usize, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use netguard_proto::rest::number;
     use serde_json::json;
 
     #[derive(Debug, PartialEq, Deserialize)]

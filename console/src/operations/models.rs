@@ -1,6 +1,6 @@
 //! Learned models, and the quality of detection.
 
-use super::{Context, Failure, cluster::NoFields, input::number};
+use super::{Context, Failure, cluster::NoFields};
 use netguard_proto::{
     json::{Models, Quality},
     v1::{self, preview_request::Change},
@@ -27,7 +27,7 @@ pub(super) fn train(_: &Context, Training { seed }: Training) -> Change {
 #[serde(deny_unknown_fields)]
 pub(super) struct Version {
     /// The number of a version that has passed its shadow phase.
-    #[serde(deserialize_with = "number")]
+    #[serde(deserialize_with = "netguard_proto::rest::number")]
     version: u64,
 }
 

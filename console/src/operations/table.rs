@@ -2,15 +2,19 @@
 //!
 //! Each row has: how it is made and documented, method, path, name and handler; the call for the cluster, whose `rpc` declares the role
 //! and the cost; what else holds for it; and what it does.
+//! A row with `forward` needs no handler: its request is the message of the call, which has the option `rest_request`.
 
 use super::{
     Operation, Row, access, alerts, bulk, capture, change, change_person, cluster, create_honeytoken,
-    create_join_token, create_token, decisions, decoys, download, events, hosts, import, intel, join_tokens,
-    models, people, policy, preview, read, report, suspects,
+    create_join_token, create_token, decisions, decoys, download, events, forward, hosts, import, intel,
+    join_tokens, models, people, policy, preview, read, report, suspects,
 };
 use http::Method;
 use netguard_core::identity::Role;
-use netguard_proto::methods::{Access, named};
+use netguard_proto::{
+    methods::{Access, named},
+    v1::preview_request::Change,
+};
 
 /// Returns the lowest role that a person needs for a call through a console.
 fn lowest_role(access: Access) -> Role {
@@ -85,7 +89,7 @@ operations! {
         "Lists alerts, the most severe first."
     read GET "/alerts/{id}" get_alert = alerts::get; ListAlerts [for_assistant]
         "Returns an alert with the channels that got it."
-    change POST "/alerts/{id}/acknowledge" acknowledge_alert = alerts::acknowledge; AcknowledgeAlert []
+    forward POST "/alerts/{id}/acknowledge" acknowledge_alert = Change::AcknowledgeAlert; AcknowledgeAlert []
         "Records that you take care of an alert."
     change POST "/alerts/{id}/resolve" resolve_alert = alerts::resolve; ResolveAlert []
         "Ends an alert, and records what it was."
@@ -93,13 +97,13 @@ operations! {
         "Lists the channels through which people are notified, and the alerts that each gets."
     change PUT "/channels/{name}" set_channel = alerts::set_channel; SetChannel []
         "Adds a channel for alerts, or replaces one that was added."
-    change DELETE "/channels/{name}" remove_channel = alerts::remove_channel; RemoveChannel []
+    forward DELETE "/channels/{name}" remove_channel = Change::RemoveChannel; RemoveChannel []
         "Removes a channel that was added."
     read GET "/silences" list_silences = alerts::list_silences; ListSilences []
         "Lists the alerts of which nobody is notified."
-    change POST "/silences" silence_alerts = alerts::silence; SilenceAlerts []
+    forward POST "/silences" silence_alerts = Change::SilenceAlerts; SilenceAlerts []
         "Stops notifications about some alerts for a time."
-    change DELETE "/silences/{id}" end_silence = alerts::end_silence; EndSilence []
+    forward DELETE "/silences/{id}" end_silence = Change::EndSilence; EndSilence []
         "Notifies people again."
 
     read GET "/feeds" list_feeds = intel::list_feeds; ListFeeds []

@@ -23,13 +23,15 @@ pub(super) fn read(root: &Path, surface: &mut Surface) {
 fn add_protocol(text: &str, surface: &mut Surface) {
     let (mut package, mut open_scopes) = (String::new(), Vec::new());
     for line in text.lines() {
-        let line = line.split("//").next().unwrap_or_default().trim();
+        // The options of a field are in brackets.
+        let line = line.split("//").next().unwrap_or_default().split(" [").next().unwrap_or_default().trim();
         let words: Vec<_> = line.split([' ', '(', ')', ';']).filter(|word| !word.is_empty()).collect();
         match words.as_slice() {
             ["package", name] => (*name).clone_into(&mut package),
             ["message" | "enum" | "service", name, "{"] => open_scopes.push(format!("{package}.{name}")),
             // The fields of a `oneof` belong to the message around it.
             ["oneof", _, "{"] => open_scopes.extend(open_scopes.last().cloned()),
+            ["option", ..] => {}
             ["rpc", call, ..] => {
                 let messages: Vec<_> = line.split(['(', ')']).skip(1).step_by(2).take(2).collect();
                 surface
