@@ -41,7 +41,7 @@ use http::Method;
 use netguard_core::identity::Role;
 use netguard_proto::{
     json::{ChangedPerson, NewApiToken, NewHoneytoken, NewToken, WriteResult},
-    v1::preview_request::Change,
+    v1::{CreateHoneytokenRequest, preview_request::Change},
 };
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Serialize, de::DeserializeOwned};
@@ -242,8 +242,8 @@ fn import(row: Row, make: fn(&Context, bulk::Blocks) -> Change) -> Operation {
 }
 
 /// Makes an operation that creates a honeytoken.
-fn create_honeytoken(row: Row, make: fn(&Context, decoys::HoneytokenOrder) -> Change) -> Operation {
-    Operation { answer: SchemaGenerator::subschema_for::<NewHoneytoken>, ..change(row, make) }
+fn create_honeytoken(row: Row, variant: fn(CreateHoneytokenRequest) -> Change) -> Operation {
+    Operation { answer: SchemaGenerator::subschema_for::<NewHoneytoken>, ..forward(row, variant) }
 }
 
 /// Makes the operation that saves packets.

@@ -11,8 +11,8 @@ use netguard_proto::{
     hosts::{InvalidQuery, select},
     json::{AuditEntry, Flows, Host, Hosts, Rollouts, Services, Session, Status},
     v1::{
-        AuditFilter, EndRolloutRequest, ForgetRequest, GetSessionRequest, GetStatusRequest, HostQuery,
-        ListAgentsRequest, ListAuditRequest, ListFlowsRequest, ListRolloutsRequest, preview_request::Change,
+        AuditFilter, GetSessionRequest, GetStatusRequest, HostQuery, ListAgentsRequest, ListAuditRequest,
+        ListFlowsRequest, ListRolloutsRequest,
     },
 };
 use schemars::JsonSchema;
@@ -163,36 +163,6 @@ pub(super) async fn list_rollouts(
     let revision = found.revision;
     let (rollouts, next) = page_of(found.rollouts, limit, &next, |rollout| rollout.id.to_string())?;
     Ok(Page { list: Rollouts { rollouts, revision }, next })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct EndRollout {
-    /// The number of a rollout.
-    #[serde(deserialize_with = "netguard_proto::rest::number")]
-    id: u64,
-    /// Why, for the audit trail.
-    #[serde(default)]
-    reason: String,
-}
-
-pub(super) fn promote(_: &Context, EndRollout { id, reason }: EndRollout) -> Change {
-    Change::PromoteRollout(EndRolloutRequest { id, reason })
-}
-
-pub(super) fn revert(_: &Context, EndRollout { id, reason }: EndRollout) -> Change {
-    Change::RevertRollout(EndRolloutRequest { id, reason })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Forget {
-    /// An IP address. One of IPv6 stands for its /64.
-    address: String,
-}
-
-pub(super) fn forget(_: &Context, Forget { address }: Forget) -> Change {
-    Change::Forget(ForgetRequest { address })
 }
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]

@@ -10,7 +10,7 @@ use netguard_proto::{
     json::{Allowlist, AllowlistCheck, Blocklist, ExplainedDecision, Explanation},
     v1::{
         self, AllowlistEntry, BlockRequest, CheckAllowlistRequest, ExplainRequest, ListAllowlistRequest,
-        ListDecisionsRequest, RemoveAllowlistRequest, UnblockRequest, preview_request::Change,
+        ListDecisionsRequest, UnblockRequest, preview_request::Change,
     },
 };
 use schemars::JsonSchema;
@@ -308,18 +308,11 @@ pub(super) async fn list_allowed(
     Ok(Page { list: Allowlist { entries, revision: found.revision }, next: non_empty(found.next_page) })
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Prefix {
-    /// An address or prefix.
-    prefix: String,
-}
-
 pub(super) async fn check_allowed(
     context: Context,
-    Prefix { prefix }: Prefix,
+    request: CheckAllowlistRequest,
 ) -> Result<AllowlistCheck, Failure> {
-    let request = CheckAllowlistRequest { prefix: prefix.clone() };
+    let prefix = request.prefix.clone();
     let checked = context.cluster().check_allowlist(request).await?.into_inner();
     Ok(AllowlistCheck::new(prefix, checked))
 }
@@ -345,8 +338,4 @@ pub(super) fn allow(context: &Context, request: Allow) -> Change {
     let end = context.now().0.saturating_add(ttl_seconds.saturating_mul(1_000_000));
     let expires_at = if ttl_seconds == 0 { 0 } else { end };
     Change::AddAllowlist(AllowlistEntry { prefix, reason, expires_at, wide, ..AllowlistEntry::default() })
-}
-
-pub(super) fn disallow(_: &Context, Prefix { prefix }: Prefix) -> Change {
-    Change::RemoveAllowlist(RemoveAllowlistRequest { prefix })
 }

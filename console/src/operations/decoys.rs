@@ -12,15 +12,8 @@ use netguard_proto::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub(super) struct DecoyList {
-    /// Only the decoy with this name.
-    name: String,
-}
-
-pub(super) async fn list(context: Context, DecoyList { name }: DecoyList) -> Result<Decoys, Failure> {
-    Ok(context.cluster().list_decoys(v1::ListDecoysRequest { name }).await?.into_inner().into())
+pub(super) async fn list(context: Context, request: v1::ListDecoysRequest) -> Result<Decoys, Failure> {
+    Ok(context.cluster().list_decoys(request).await?.into_inner().into())
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -94,37 +87,4 @@ pub(super) async fn honeytokens(
     let Honeytokens { honeytokens } = all.into_inner().into();
     let (honeytokens, next) = page_of(honeytokens, list.limit, &list.next, |token| token.id.clone())?;
     Ok(Page { list: Honeytokens { honeytokens }, next })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct HoneytokenOrder {
-    /// `login`, `key`, `link`, `record` or `document`.
-    kind: String,
-    /// Where it will be put. An alert names this place.
-    place: String,
-    /// The form of the file, such as `html` for a link or `pdf` for a document.
-    #[serde(default)]
-    format: String,
-    /// The URL of a web decoy. By default that of an open one.
-    #[serde(default)]
-    endpoint: String,
-}
-
-pub(super) fn create(
-    _: &Context,
-    HoneytokenOrder { kind, place, format, endpoint }: HoneytokenOrder,
-) -> Change {
-    Change::CreateHoneytoken(v1::CreateHoneytokenRequest { kind, place, format, endpoint })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct OneHoneytoken {
-    /// The id of the honeytoken.
-    id: String,
-}
-
-pub(super) fn revoke(_: &Context, OneHoneytoken { id }: OneHoneytoken) -> Change {
-    Change::RevokeHoneytoken(v1::RevokeHoneytokenRequest { id })
 }

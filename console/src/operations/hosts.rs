@@ -5,25 +5,8 @@ use netguard_proto::v1::{self, preview_request::Change};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-pub(super) fn remove(_: &Context, HostName { name }: HostName) -> Change {
-    Change::RemoveHost(v1::RemoveHostRequest { name })
-}
-
 pub(super) fn replace(_: &Context, HostName { name }: HostName) -> Change {
     Change::ReplaceHost(v1::ReplaceHostRequest { name, ..Default::default() })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Renaming {
-    /// The name of the host.
-    name: String,
-    /// Its new name.
-    to: String,
-}
-
-pub(super) fn rename(_: &Context, Renaming { name, to }: Renaming) -> Change {
-    Change::RenameHost(v1::RenameHostRequest { name, to })
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

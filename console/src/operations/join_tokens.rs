@@ -7,7 +7,7 @@ use super::{
 use netguard_core::identity;
 use netguard_proto::{
     json::{Token, Tokens},
-    v1::{CreateTokenRequest, ListTokensRequest, RevokeTokenRequest, preview_request::Change},
+    v1::{CreateTokenRequest, ListTokensRequest, preview_request::Change},
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -49,15 +49,4 @@ pub(super) fn create(
     let role = role.unwrap_or_else(|| identity::Token::HOST.to_owned());
     let uses = uses.map_or(0, NonZeroU32::get);
     Change::CreateToken(CreateTokenRequest { role, name, ttl_seconds, uses, ephemeral })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct JoinTokenChoice {
-    /// The id of the token.
-    id: String,
-}
-
-pub(super) fn revoke(_: &Context, JoinTokenChoice { id }: JoinTokenChoice) -> Change {
-    Change::RevokeToken(RevokeTokenRequest { id })
 }

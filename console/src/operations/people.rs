@@ -7,8 +7,8 @@ use super::{
 use netguard_proto::{
     json::{ApiToken, ApiTokens, People},
     v1::{
-        CreateApiTokenRequest, EndSessionsRequest, ListApiTokensRequest, ListPeopleRequest,
-        RemovePersonRequest, RevokeApiTokenRequest, SetPersonRequest, preview_request::Change,
+        CreateApiTokenRequest, ListApiTokensRequest, ListPeopleRequest, SetPersonRequest,
+        preview_request::Change,
     },
 };
 use schemars::JsonSchema;
@@ -100,24 +100,6 @@ pub(super) fn remove_second_factor(_: &Context, PersonName { name }: PersonName)
     Change::SetPerson(SetPersonRequest { name, remove_second_factor: true, ..SetPersonRequest::default() })
 }
 
-pub(super) fn remove(_: &Context, PersonName { name }: PersonName) -> Change {
-    Change::RemovePerson(RemovePersonRequest { name, ..RemovePersonRequest::default() })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct SessionChoice {
-    /// The name of the person to sign out.
-    name: String,
-    /// The id of one session. Without it, all of them end.
-    #[serde(default)]
-    session: String,
-}
-
-pub(super) fn end_sessions(_: &Context, SessionChoice { name, session }: SessionChoice) -> Change {
-    Change::EndSessions(EndSessionsRequest { name, session, ..EndSessionsRequest::default() })
-}
-
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct TokenList {
@@ -162,18 +144,4 @@ pub(super) fn create_token(_: &Context, request: NewToken) -> Change {
     let NewToken { name, role, taxii_only, ttl_seconds, person } = request;
     let role = if taxii_only { "taxii".to_owned() } else { role.name() };
     Change::CreateApiToken(CreateApiTokenRequest { name, person, role, ttl_seconds })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct TokenChoice {
-    /// The name of the token.
-    name: String,
-    /// Whose it is. Without it, your own.
-    #[serde(default)]
-    person: String,
-}
-
-pub(super) fn revoke_token(_: &Context, TokenChoice { name, person }: TokenChoice) -> Change {
-    Change::RevokeApiToken(RevokeApiTokenRequest { name, person, ..RevokeApiTokenRequest::default() })
 }

@@ -27,18 +27,11 @@ impl Settings {
     }
 }
 
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub(super) struct PolicyVersion {
-    /// The number of an earlier version. 0: the current one.
-    version: u64,
-}
-
 pub(super) async fn get(
     context: Context,
-    PolicyVersion { version }: PolicyVersion,
+    request: GetPolicyRequest,
 ) -> Result<PolicyDocument<Settings>, Failure> {
-    let document = context.cluster().get_policy(GetPolicyRequest { version }).await?.into_inner();
+    let document = context.cluster().get_policy(request).await?.into_inner();
     let settings = parse("the cluster's policy", &document.yaml).map(serde_json::to_value);
     match settings {
         Ok(Ok(Value::Object(settings))) => Ok(PolicyDocument::new(document, Settings(settings))),

@@ -5,13 +5,6 @@ use netguard_proto::v1::{ExpectPeerRequest, ListSuspectsRequest, Suspects, previ
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub(super) struct SuspectList {
-    /// Only this host.
-    host: String,
-}
-
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Expectation {
@@ -28,8 +21,8 @@ pub(super) struct Expectation {
     reason: String,
 }
 
-pub(super) async fn list(context: Context, SuspectList { host }: SuspectList) -> Result<Suspects, Failure> {
-    Ok(context.cluster().list_suspects(ListSuspectsRequest { host }).await?.into_inner())
+pub(super) async fn list(context: Context, request: ListSuspectsRequest) -> Result<Suspects, Failure> {
+    Ok(context.cluster().list_suspects(request).await?.into_inner())
 }
 
 pub(super) fn expect(_: &Context, Expectation { peer, owner, host, reason }: Expectation) -> Change {

@@ -75,7 +75,7 @@ operations! {
         "Returns whether a prefix can be blocked, and why not."
     change POST "/allowlist" allow = decisions::allow; AddAllowlist []
         "Exempts a prefix from blocks, and ends those that there are."
-    change DELETE "/allowlist" disallow = decisions::disallow; RemoveAllowlist []
+    forward DELETE "/allowlist" disallow = Change::RemoveAllowlist; RemoveAllowlist []
         "Ends such an exemption."
 
     read GET "/flows" list_flows = cluster::list_flows; ListFlows [for_assistant]
@@ -135,7 +135,7 @@ operations! {
 
     read GET "/access" get_access = access::get; GetAccess []
         "Shows the access rules, websites and lists of the policy, as the fleet applies them."
-    change POST "/access/accept" accept_ranges = access::accept; AcceptRanges []
+    forward POST "/access/accept" accept_ranges = Change::AcceptRanges; AcceptRanges []
         "Accepts that a new database changes much of a country or an autonomous system."
 
     read GET "/suspects" list_suspects = suspects::list; ListSuspects []
@@ -155,16 +155,16 @@ operations! {
         "Ranks what attackers tried at decoys, and measures engagement and believability."
     read GET "/honeytokens" list_honeytokens = decoys::honeytokens; ListHoneytokens []
         "Lists honeytokens with place and last use, without their secrets."
-    create_honeytoken POST "/honeytokens" create_honeytoken = decoys::create; CreateHoneytoken []
+    create_honeytoken POST "/honeytokens" create_honeytoken = Change::CreateHoneytoken; CreateHoneytoken []
         "Creates a honeytoken, and returns its secret once."
-    change DELETE "/honeytokens/{id}" revoke_honeytoken = decoys::revoke; RevokeHoneytoken []
+    forward DELETE "/honeytokens/{id}" revoke_honeytoken = Change::RevokeHoneytoken; RevokeHoneytoken []
         "Revokes a honeytoken."
 
     read GET "/models" list_models = models::list; ListModels []
         "Shows the state of learned models, their budget, versions and drift."
-    change POST "/models/train" train_model = models::train; TrainModel []
+    forward POST "/models/train" train_model = Change::TrainModel; TrainModel []
         "Trains a new version in the background."
-    change POST "/models/{version}/activate" activate_model = models::activate; ActivateModel []
+    forward POST "/models/{version}/activate" activate_model = Change::ActivateModel; ActivateModel []
         "Lets a version raise alerts, also an earlier one."
     change POST "/models/off" switch_models_off = models::switch::<false>; SwitchModels []
         "Stops sampling, training and scoring."
@@ -179,9 +179,9 @@ operations! {
         "Lists the open ports of hosts and their containers, and whether each is protected. Filters and pages select hosts."
     read GET "/hosts/{name}" get_host = cluster::get_host; ListAgents []
         "Returns a host with its sensor and responder."
-    change DELETE "/hosts/{name}" remove_host = hosts::remove; RemoveHost []
+    forward DELETE "/hosts/{name}" remove_host = Change::RemoveHost; RemoveHost []
         "Removes a host with all its programs."
-    change POST "/hosts/{name}/rename" rename_host = hosts::rename; RenameHost []
+    forward POST "/hosts/{name}/rename" rename_host = Change::RenameHost; RenameHost []
         "Gives a host another name."
     change PATCH "/hosts/{name}/labels" label_host = hosts::label; LabelHost []
         "Sets or removes labels of a host."
@@ -191,7 +191,7 @@ operations! {
         "Lists the tokens with which hosts join, without their secrets."
     create_join_token POST "/join-tokens" create_join_token = join_tokens::create; CreateToken []
         "Creates a join token, and returns it once, with the command for the new host."
-    change DELETE "/join-tokens/{id}" revoke_join_token = join_tokens::revoke; RevokeToken []
+    forward DELETE "/join-tokens/{id}" revoke_join_token = Change::RevokeToken; RevokeToken []
         "Revokes a join token."
     read GET "/capture" list_pauses = capture::list; ListPauses []
         "Lists the sensors whose capture is paused."
@@ -201,11 +201,11 @@ operations! {
         "Returns packets as pcapng, from a sensor whose own settings allow it."
     read GET "/rollouts" list_rollouts = cluster::list_rollouts; ListRollouts [for_assistant]
         "Lists large changes, which a few hosts enforce first."
-    change POST "/rollouts/{id}/promote" promote_rollout = cluster::promote; PromoteRollout []
+    forward POST "/rollouts/{id}/promote" promote_rollout = Change::PromoteRollout; PromoteRollout []
         "Lets all hosts enforce a large change."
-    change POST "/rollouts/{id}/revert" revert_rollout = cluster::revert; RevertRollout []
+    forward POST "/rollouts/{id}/revert" revert_rollout = Change::RevertRollout; RevertRollout []
         "Takes a large change back."
-    change POST "/forget" forget = cluster::forget; Forget []
+    forward POST "/forget" forget = Change::Forget; Forget []
         "Erases the standing and the kept log lines of an address on all hosts."
 
     read GET "/policy" get_policy = policy::get; GetPolicy [for_assistant is_versioned]
@@ -223,20 +223,20 @@ operations! {
         "Adds a person, and returns a sign-in link."
     change_person PATCH "/people/{name}" change_person = people::set; SetPerson []
         "Changes the role of a person, or disables the account."
-    change DELETE "/people/{name}" remove_person = people::remove; RemovePerson []
+    forward DELETE "/people/{name}" remove_person = Change::RemovePerson; RemovePerson []
         "Removes a person with all sessions and tokens."
     change_person POST "/people/{name}/link" create_link = people::create_link; SetPerson []
         "Returns a new sign-in link for a person."
     change_person DELETE "/people/{name}/second-factor" remove_second_factor = people::remove_second_factor; SetPerson []
         "Removes the second factor of another person, who has lost it."
-    change DELETE "/people/{name}/sessions" end_sessions = people::end_sessions; EndSessions []
+    forward DELETE "/people/{name}/sessions" end_sessions = Change::EndSessions; EndSessions []
         "Signs a person out. Only owners sign others out."
 
     read GET "/tokens" list_tokens = people::list_tokens; ListApiTokens []
         "Lists API tokens, without their secrets."
     create_token POST "/tokens" create_token = people::create_token; CreateApiToken []
         "Creates an API token, and returns its secret once."
-    change DELETE "/tokens/{name}" revoke_token = people::revoke_token; RevokeApiToken []
+    forward DELETE "/tokens/{name}" revoke_token = Change::RevokeApiToken; RevokeApiToken []
         "Revokes an API token."
     read GET "/session" get_session = cluster::session; GetSession []
         "Returns whose token this is, what it may do, and until when."
