@@ -41,7 +41,7 @@ use http::Method;
 use netguard_core::identity::Role;
 use netguard_proto::{
     json::{ChangedPerson, NewApiToken, NewHoneytoken, NewToken, WriteResult},
-    v1::preview_request::Change,
+    v1::{CreateHoneytokenRequest, preview_request::Change},
 };
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Serialize, de::DeserializeOwned};
@@ -177,7 +177,10 @@ where
 }
 
 /// Makes an operation that changes something. `make` returns the request for the cluster, which its preview gets too.
-fn change<Request>(row: Row, make: fn(&Context, Request) -> Change) -> Operation
+fn change<Request>(
+    row: Row,
+    make: impl Fn(&Context, Request) -> Change + Copy + Send + Sync + 'static,
+) -> Operation
 where
     Request: DeserializeOwned + JsonSchema + 'static,
 {
@@ -199,6 +202,14 @@ where
         change: Some(Box::new(change)),
         download: None,
     }
+}
+
+/// Makes an operation whose request is the message for the cluster. `variant` is that of its call.
+fn forward<Message>(row: Row, variant: fn(Message) -> Change) -> Operation
+where
+    Message: DeserializeOwned + JsonSchema + 'static,
+{
+    change(row, move |_: &Context, message| variant(message))
 }
 
 /// Makes an operation that changes a person.
@@ -231,8 +242,8 @@ fn import(row: Row, make: fn(&Context, bulk::Blocks) -> Change) -> Operation {
 }
 
 /// Makes an operation that creates a honeytoken.
-fn create_honeytoken(row: Row, make: fn(&Context, decoys::HoneytokenOrder) -> Change) -> Operation {
-    Operation { answer: SchemaGenerator::subschema_for::<NewHoneytoken>, ..change(row, make) }
+fn create_honeytoken(row: Row, variant: fn(CreateHoneytokenRequest) -> Change) -> Operation {
+    Operation { answer: SchemaGenerator::subschema_for::<NewHoneytoken>, ..forward(row, variant) }
 }
 
 /// Makes the operation that saves packets.

@@ -1,4 +1,4 @@
-//! What people and their programs can see and change, whatever protocol their front end speaks.
+//! What people and their programs can see and change: the operations of `AdminService`.
 //!
 //! * [`status`], [`explain`], [`detections`], [`flows`], [`watch`], [`past_events`], [`audit`] show the cluster, and
 //!   [`freshness`] whether that is current
@@ -16,9 +16,9 @@
 //!   and [`changes`] reports what pages have to read again
 //! * [`writer`] commits every change; [`error`] says why a request failed; [`text`] parses what operators type
 //!
-//! Invariants: functions take and return domain types, and a front end only converts them, as [`crate::api::admin`]
-//! does for gRPC. The caller was authorised before, by the role table of [`crate::api::authorise`], in which each
-//! operation has one row for all front ends. Every text is validated before it reaches the ledger.
+//! Invariants: an operation has the name of its `rpc`, and takes its request message, after the [`Caller`] of a read or the
+//! [`writer::ChangeContext`] of a change. The caller was authorised before, by the role table of [`crate::api::authorise`].
+//! Every text is validated before it reaches the ledger.
 
 mod access;
 mod access_preview;
@@ -91,8 +91,10 @@ pub(crate) mod writer;
 
 use crate::{
     backups::{Backups, Retention},
+    caller::Caller,
     evidence::evidence_pipeline::EvidencePipeline,
     past::Past,
+    redaction::Redaction,
 };
 use account_changes::AccountChanges;
 use error::ServiceError;
@@ -165,6 +167,11 @@ impl Service {
         Self { shared: Arc::new(shared), copy: None }
     }
 
+    /// Returns what a caller may see of secrets.
+    pub(crate) fn redaction(&self, caller: &Caller) -> Redaction {
+        Redaction::new(caller.role(), &self.shared.ring)
+    }
+
     /// Returns the ledger, or the copy of it on which changes are tried.
     fn ledger(&self) -> Arc<Ledger> {
         self.copy.as_ref().map_or_else(|| self.shared.consensus.ledger(), LedgerCopy::ledger)
@@ -183,4 +190,9 @@ impl Service {
         let found = spawn_blocking(move || search(&ledger)).await;
         found.map_err(|error| ServiceError::internal(error.to_string()))
     }
+}
+
+/// Returns a count as messages have it.
+fn to_u32(count: usize) -> u32 {
+    u32::try_from(count).unwrap_or(u32::MAX)
 }

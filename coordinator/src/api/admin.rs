@@ -1,51 +1,25 @@
-//! `AdminService`: the operations of `crate::service` over gRPC. It only converts.
+//! `AdminService`: the operations of `crate::service` over gRPC.
 //!
 //! Invariants: a caller who reaches a handler has the role for it (see [`crate::api::authorise`]); a write is
 //! answered after it was applied, with its outcome or the reason of its refusal.
 //!
-//! The file is long because the methods of one service have to be in one block. `requests` and `responses` convert.
+//! Only calls with a stream or with the rule `own_handler` have a handler here. The others are generated from `admin.proto`.
 
-mod people;
 mod preview;
 mod requests;
-mod responses;
 
 use crate::{
-    api::{
-        relay::{RelayApi, write_refused},
-        session::SessionApi,
-    },
+    api::{relay::RelayApi, session::SessionApi},
     caller::Caller,
     capture::Packets,
-    evidence::{evidence_pipeline::EvidencePipeline, flow_summaries::FlowQuery},
-    redaction::Redaction,
-    service::{
-        Service,
-        alerts::parse_verdict,
-        allowlist::EntryKey,
-        blocking::Block,
-        decisions::DecisionQuery,
-        error::ServiceError,
-        explain::ExplainTarget,
-        freshness::Freshness,
-        import::BlocklistImport,
-        members::NewMember,
-        people::PersonChange,
-        text,
-        tokens::{TokenOrder, parse_token_id},
-    },
+    evidence::evidence_pipeline::EvidencePipeline,
+    service::{Service, error::ServiceError, freshness::Freshness},
     sign_in::SignIn,
 };
-use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
-use netguard_core::{
-    alert::{AlertId, SilenceId},
-    identity::Role,
-    rollout::RolloutId,
-};
-use netguard_ledger::{RelayAction, people::TAXII_ROLE};
+use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus};
 use netguard_proto::{LOCAL_READ_METADATA, STALE_METADATA, v1::*};
 use requests::{split, split_upload};
-use std::{pin::Pin, sync::Arc, time::Duration};
+use std::{pin::Pin, sync::Arc};
 use tokio_stream::{Stream, StreamExt as _};
 use tonic::{Request, Response, Status as GrpcStatus, Streaming};
 
@@ -53,7 +27,6 @@ use tonic::{Request, Response, Status as GrpcStatus, Streaming};
 #[derive(Debug, Clone)]
 pub struct Admin {
     service: Service,
-    ring: Arc<KeyRing>,
 }
 
 impl Admin {
@@ -65,7 +38,7 @@ impl Admin {
         pipeline: EvidencePipeline,
         retention: crate::backups::Retention,
     ) -> Self {
-        Self { service: Service::new(consensus, node, Arc::clone(&ring), pipeline, retention), ring }
+        Self { service: Service::new(consensus, node, ring, pipeline, retention) }
     }
 
     /// Returns the service with which consoles sign people in.
@@ -82,11 +55,6 @@ impl Admin {
     /// Trains models and records quality while this coordinator is the leader.
     pub(crate) async fn lead(self) {
         tokio::join!(self.service.clone().lead_models(), self.service.keep_quality());
-    }
-
-    /// Returns what the caller may see of secrets.
-    fn redaction<T>(&self, request: &Request<T>) -> Redaction {
-        Redaction::new(Caller::of(request).map_or(Role::AdminViewer, |caller| caller.role()), &self.ring)
     }
 
     /// Waits until reads are current, unless the client does not want that.
@@ -116,16 +84,16 @@ fn written<T>(result: Result<impl Into<T>, ServiceError>) -> RpcResult<T> {
     Ok(Response::new(result?.into()))
 }
 
-/// Defines the handler of a change that needs no conversion. It calls the method of [`Service`] with the same name, with
-/// the caller and either the listed fields or the whole request.
+/// Defines a handler that gives the caller and the request to the method of [`Service`] with the same name.
 macro_rules! forward {
-    ($name:ident($request:ident { $($field:ident),* }) -> $response:ty) => {
+    (read $name:ident($request:ident) -> $response:ty) => {
         async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
-            let (by, $request { $($field),* }) = split(request)?;
-            written(self.service.$name(by, $($field),*).await)
+            let caller = Caller::of(&request)?;
+            let freshness = self.freshness(&request).await;
+            read(freshness, self.service.$name(&caller, request.into_inner()).await?)
         }
     };
-    ($name:ident($request:ident) -> $response:ty) => {
+    (change $name:ident($request:ident) -> $response:ty) => {
         async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
             let (by, request) = split(request)?;
             written(self.service.$name(by, request).await)
@@ -139,34 +107,7 @@ impl admin_service_server::AdminService for Admin {
     type ExportContentStream = crate::content::Parts;
     type SaveSnapshotStream = Pin<Box<dyn Stream<Item = Result<BackupPart, GrpcStatus>> + Send>>;
 
-    forward!(remove_host(RemoveHostRequest { name }) -> WriteResponse);
-    forward!(rename_host(RenameHostRequest { name, to }) -> WriteResponse);
-    forward!(replace_host(ReplaceHostRequest) -> CreateTokenResponse);
-    forward!(label_host(LabelHostRequest) -> WriteResponse);
-    forward!(remove_coordinator(RemoveCoordinatorRequest { id }) -> WriteResponse);
-    forward!(upgrade_cluster(UpgradeClusterRequest {}) -> WriteResponse);
-    forward!(expect_peer(ExpectPeerRequest) -> WriteResponse);
-    forward!(remove_bouncer(RemoveBouncerRequest { name }) -> WriteResponse);
-    forward!(prune_agents(PruneAgentsRequest { dry_run }) -> PruneAgentsResponse);
-    forward!(set_channel(SetChannelRequest) -> WriteResponse);
-    forward!(remove_channel(RemoveChannelRequest { name }) -> WriteResponse);
-    forward!(test_channel(TestChannelRequest { name }) -> WriteResponse);
-    forward!(promote_content(ChangeContentRequest { name, reason }) -> WriteResponse);
-    forward!(roll_back_content(ChangeContentRequest { name, reason }) -> WriteResponse);
-    forward!(set_feed(SetFeedRequest) -> WriteResponse);
-    forward!(change_feed(ChangeFeedRequest) -> WriteResponse);
-    forward!(train_model(TrainModelRequest { seed }) -> WriteResponse);
-    forward!(activate_model(ActivateModelRequest { version }) -> WriteResponse);
-    forward!(switch_models(SwitchModelsRequest { on }) -> WriteResponse);
-    forward!(import_quality(ImportQualityRequest { figures }) -> WriteResponse);
-    forward!(set_capture(SetCaptureRequest) -> WriteResponse);
-    forward!(create_honeytoken(CreateHoneytokenRequest) -> CreateHoneytokenResponse);
-
-    async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
-        let freshness = self.freshness(&request).await;
-        let status = Status::from(self.service.status().await);
-        read(freshness, Status { locations: Some(self.service.location_source()), ..status })
-    }
+    netguard_proto::forwarded_calls!(forward);
 
     async fn list_decisions(
         &self,
@@ -177,29 +118,12 @@ impl admin_service_server::AdminService for Admin {
         } else {
             self.freshness(&request).await
         };
-        if request.get_ref().period.is_some() {
-            return read(freshness, self.service.past_decisions(request.into_inner()).await?);
-        }
-        let query = DecisionQuery::try_from(request.into_inner())?;
-        let page = self.service.decisions(query).await?;
-        read(freshness, self.service.locate_list(page.into()).await?)
-    }
-
-    async fn explain(&self, request: Request<ExplainRequest>) -> RpcResult<Explanation> {
-        let target = ExplainTarget::parse(&self.service.complete_id(&request.get_ref().what).await?)?;
-        let freshness = self.freshness(&request).await;
-        let explanation = self.service.explain(target, request.get_ref().brief).await;
-        read(freshness, self.service.locate_explanation(explanation.into()))
-    }
-
-    async fn get_report(&self, request: Request<GetReportRequest>) -> RpcResult<Report> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.past_report(request.into_inner()).await?)
+        read(freshness, self.service.list_decisions(request.into_inner()).await?)
     }
 
     async fn watch(&self, request: Request<WatchRequest>) -> RpcResult<Self::WatchStream> {
-        let redaction = self.redaction(&request);
-        let events = self.service.watch(requests::watch_query(request.into_inner())?)?;
+        let redaction = self.service.redaction(&Caller::of(&request)?);
+        let events = self.service.watch(request.into_inner())?;
         let events = events.map(move |mut watched| {
             watched.event = redaction.event(watched.event);
             Ok(watched.to_wire())
@@ -207,185 +131,12 @@ impl admin_service_server::AdminService for Admin {
         Ok(Response::new(Box::pin(events)))
     }
 
-    async fn block(&self, request: Request<BlockRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.block(by, Block::try_from(request)?).await)
-    }
-
-    async fn unblock(&self, request: Request<UnblockRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        let what = self.service.complete_id(&request.what).await?;
-        let target = requests::unblock_target(&what, request.imported_for, &request.also)?;
-        written(self.service.unblock(by, target, request.reason).await)
-    }
-
-    async fn add_allowlist(&self, request: Request<AllowlistEntry>) -> RpcResult<WriteResponse> {
-        let (by, entry) = split(request)?;
-        let wide = entry.wide;
-        written(self.service.allow(by, entry.into(), wide).await)
-    }
-
-    async fn remove_allowlist(&self, request: Request<RemoveAllowlistRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        if let Some(name) = netguard_core::net::dns_name(&request.prefix) {
-            return written(self.service.disallow_name(by, name).await);
-        }
-        written(self.service.disallow(by, text::parse_prefix(&request.prefix)?).await)
-    }
-
-    async fn list_allowlist(
-        &self,
-        request: Request<ListAllowlistRequest>,
-    ) -> RpcResult<ListAllowlistResponse> {
-        let freshness = self.freshness(&request).await;
-        let ListAllowlistRequest { limit, page } = request.into_inner();
-        let start = (!page.is_empty()).then(|| page.parse::<EntryKey>()).transpose()?;
-        read(freshness, self.service.allowlist(start.as_ref(), limit))
-    }
-
-    async fn import_allowlist(
-        &self,
-        request: Request<ImportAllowlistRequest>,
-    ) -> RpcResult<ImportAllowlistResponse> {
-        let (by, ImportAllowlistRequest { entries, wide, .. }) = split(request)?;
-        let entries = entries.into_iter().map(Into::into).collect();
-        written(self.service.import_allowlist(by, entries, wide).await)
-    }
-
-    async fn check_allowlist(
-        &self,
-        request: Request<CheckAllowlistRequest>,
-    ) -> RpcResult<CheckAllowlistResponse> {
-        let freshness = self.freshness(&request).await;
-        if let Some(name) = netguard_core::net::dns_name(&request.get_ref().prefix) {
-            return read(freshness, self.service.protection_of_name(&name));
-        }
-        read(freshness, self.service.protection(&text::parse_prefix(&request.get_ref().prefix)?))
-    }
-
-    async fn get_policy(&self, request: Request<GetPolicyRequest>) -> RpcResult<PolicyDocument> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.policy(request.get_ref().version)?)
-    }
-
-    async fn apply_policy(&self, request: Request<ApplyPolicyRequest>) -> RpcResult<WriteResponse> {
-        let (by, ApplyPolicyRequest { yaml, base_version, dry_run }) = split(request)?;
-        written(self.service.apply_policy(by, &yaml, base_version, dry_run).await)
-    }
-
     async fn test_policy(&self, request: Request<TestPolicyRequest>) -> RpcResult<TestPolicyResponse> {
-        let TestPolicyRequest { yaml, since_seconds, recording } = request.into_inner();
-        let notes = self.service.test_access(&yaml, since_seconds).await?;
-        let preview = if recording.is_empty() {
-            self.service.preview_policy(yaml, since_seconds).await
-        } else {
-            self.service.preview_policy_on(&yaml, recording.into()).await
-        };
-        Ok(Response::new(TestPolicyResponse { notes, ..preview?.into() }))
-    }
-
-    async fn list_agents(&self, request: Request<ListAgentsRequest>) -> RpcResult<ListAgentsResponse> {
-        let freshness = self.freshness(&request).await;
-        let ListAgentsRequest { role, hosts } = request.get_ref();
-        let mut roles = requests::agent_roles(role)?.to_vec();
-        let Some(query) = hosts else { return read(freshness, self.service.agents(&roles).await) };
-        roles.extend((query.with_decoys && role.is_empty()).then_some(Role::Decoy));
-        read(freshness, self.service.hosts(&roles, query).await?)
-    }
-
-    async fn revoke_agent(&self, request: Request<RevokeAgentRequest>) -> RpcResult<WriteResponse> {
-        let (by, RevokeAgentRequest { role, id, reason }) = split(request)?;
-        let (role, id) = (requests::role(&role)?, requests::agent_id(id)?);
-        written(self.service.revoke_agent(by, role, id, reason).await)
-    }
-
-    async fn create_token(&self, request: Request<CreateTokenRequest>) -> RpcResult<CreateTokenResponse> {
-        let (by, CreateTokenRequest { role, name, ttl_seconds, uses, ephemeral }) = split(request)?;
-        let name = Some(name).filter(|name| !name.is_empty());
-        let order = TokenOrder {
-            role: requests::joining_role(&role)?,
-            name,
-            ttl_seconds,
-            uses,
-            ephemeral,
-            replaces: None,
-        };
-        written(self.service.create_token(by, order).await)
-    }
-
-    async fn list_labels(&self, request: Request<ListLabelsRequest>) -> RpcResult<ListLabelsResponse> {
-        read(self.freshness(&request).await, self.service.labels())
-    }
-
-    async fn list_tokens(&self, request: Request<ListTokensRequest>) -> RpcResult<ListTokensResponse> {
-        let freshness = self.freshness(&request).await;
-        let tokens = self.service.tokens().iter().map(Into::into).collect();
-        read(freshness, ListTokensResponse { tokens })
-    }
-
-    async fn revoke_token(&self, request: Request<RevokeTokenRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.revoke_token(by, parse_token_id(&request.id)?).await)
-    }
-
-    async fn add_coordinator(&self, request: Request<AddCoordinatorRequest>) -> RpcResult<WriteResponse> {
-        let (by, AddCoordinatorRequest { id, peer_address, agent_address }) = split(request)?;
-        let new = NewMember::parse(id, &peer_address, &agent_address)?;
-        written(self.service.add_coordinator(by, new).await)
-    }
-
-    async fn replace_coordinator(
-        &self,
-        request: Request<ReplaceCoordinatorRequest>,
-    ) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        let new = NewMember::parse(request.id, &request.peer_address, &request.agent_address)?;
-        written(self.service.replace_coordinator(by, request.replaced, new, request.force).await)
-    }
-
-    async fn import(&self, request: Request<ImportRequest>) -> RpcResult<ImportResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.import(by, BlocklistImport::try_from(request)?).await)
-    }
-
-    async fn get_access(&self, request: Request<GetAccessRequest>) -> RpcResult<AccessOverview> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.access().await)
-    }
-
-    async fn accept_ranges(&self, request: Request<AcceptRangesRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.accept_ranges(by, &request.source).await)
-    }
-
-    async fn list_suspects(&self, request: Request<ListSuspectsRequest>) -> RpcResult<Suspects> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.suspects(request.into_inner().host).await?)
-    }
-
-    async fn forget(&self, request: Request<ForgetRequest>) -> RpcResult<WriteResponse> {
-        let (by, ForgetRequest { address }) = split(request)?;
-        written(self.service.forget(by, &address).await)
-    }
-
-    async fn add_bouncer(&self, request: Request<AddBouncerRequest>) -> RpcResult<AddBouncerResponse> {
-        let (by, AddBouncerRequest { name, ports, key_sha256 }) = split(request)?;
-        let key = self.service.add_bouncer(by, name.clone(), &ports, &key_sha256).await?;
-        Ok(Response::new(AddBouncerResponse {
-            name,
-            key: key.map(|key| key.as_str().to_owned()).unwrap_or_default(),
-        }))
-    }
-
-    async fn list_bouncers(&self, request: Request<ListBouncersRequest>) -> RpcResult<ListBouncersResponse> {
-        let freshness = self.freshness(&request).await;
-        let bouncers = self.service.bouncers().await.into_iter().map(Into::into).collect();
-        read(freshness, ListBouncersResponse { bouncers })
+        Ok(Response::new(self.service.test_policy(request.into_inner()).await?))
     }
 
     async fn list_flows(&self, request: Request<ListFlowsRequest>) -> RpcResult<ListFlowsResponse> {
-        let query = FlowQuery::parse(request.get_ref(), now())?;
-        Ok(Response::new(self.service.flows(query).await.into()))
+        Ok(Response::new(self.service.list_flows(request.into_inner()).await?))
     }
 
     async fn save_snapshot(
@@ -395,129 +146,6 @@ impl admin_service_server::AdminService for Admin {
         let (by, SaveSnapshotRequest { with_history }) = split(request)?;
         let parts = self.service.save_snapshot(by, with_history).await?;
         Ok(Response::new(Box::pin(parts.map(|part| part.map_err(Into::into)))))
-    }
-
-    async fn list_rollouts(&self, request: Request<ListRolloutsRequest>) -> RpcResult<ListRolloutsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.rollouts().await)
-    }
-
-    async fn promote_rollout(&self, request: Request<EndRolloutRequest>) -> RpcResult<WriteResponse> {
-        let (by, EndRolloutRequest { id, reason }) = split(request)?;
-        written(self.service.promote_rollout(by, RolloutId(id), reason).await)
-    }
-
-    async fn revert_rollout(&self, request: Request<EndRolloutRequest>) -> RpcResult<WriteResponse> {
-        let (by, EndRolloutRequest { id, reason }) = split(request)?;
-        written(self.service.revert_rollout(by, RolloutId(id), reason).await)
-    }
-
-    async fn list_audit(&self, request: Request<ListAuditRequest>) -> RpcResult<ListAuditResponse> {
-        let freshness = self.freshness(&request).await;
-        let ListAuditRequest { after, limit, before, only } = request.into_inner();
-        let page = match (only, before) {
-            (Some(only), _) => self.service.search_audit(&only.try_into()?, after, before, limit),
-            (None, Some(before)) => self.service.latest_audit(before, limit),
-            (None, None) => self.service.audit(after, limit),
-        };
-        read(freshness, page)
-    }
-
-    async fn list_admins(&self, request: Request<ListAdminsRequest>) -> RpcResult<ListAdminsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.admins())
-    }
-
-    async fn change_admins(&self, request: Request<ChangeAdminsRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeAdminsRequest { name, role, refuse_unknown }) = split(request)?;
-        written(match refuse_unknown {
-            Some(refuses) => self.service.refuse_unknown_admins(by, refuses).await,
-            None => self.service.accept_admin(by, requests::role(&role)?, requests::agent_id(name)?).await,
-        })
-    }
-
-    async fn get_authorities(&self, request: Request<GetAuthoritiesRequest>) -> RpcResult<Authorities> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.authorities())
-    }
-
-    async fn rotate_authorities(
-        &self,
-        request: Request<RotateAuthoritiesRequest>,
-    ) -> RpcResult<WriteResponse> {
-        let (by, RotateAuthoritiesRequest { finish, force }) = split(request)?;
-        written(match finish {
-            true => self.service.withdraw_authorities(by, force).await,
-            false => self.service.rotate_authorities(by, force).await,
-        })
-    }
-
-    async fn get_audit_chain(&self, request: Request<GetAuditChainRequest>) -> RpcResult<AuditChain> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.audit_chain(request.get_ref().after))
-    }
-
-    async fn list_detections(
-        &self,
-        request: Request<ListDetectionsRequest>,
-    ) -> RpcResult<ListDetectionsResponse> {
-        let freshness = self.freshness(&request).await;
-        let ListDetectionsRequest { subject, limit } = request.into_inner();
-        let subject = (!subject.is_empty()).then(|| text::parse_subject(&subject)).transpose()?;
-        let detections = self.service.detections(subject.as_ref(), limit).iter().map(Into::into).collect();
-        read(freshness, ListDetectionsResponse { detections })
-    }
-
-    async fn accept_networks(&self, request: Request<AcceptNetworksRequest>) -> RpcResult<WriteResponse> {
-        let (by, AcceptNetworksRequest { id, networks }) = split(request)?;
-        let networks = networks.iter().map(|network| text::parse_prefix(network));
-        let networks = networks.collect::<Result<_, _>>()?;
-        written(self.service.accept_networks(by, requests::sensor_id(id)?, networks).await)
-    }
-
-    async fn list_alerts(&self, request: Request<ListAlertsRequest>) -> RpcResult<ListAlertsResponse> {
-        let freshness = self.freshness(&request).await;
-        let redaction = self.redaction(&request);
-        let ListAlertsRequest { id, with_ended, limit } = request.into_inner();
-        let mut listed = match id {
-            0 => self.service.alerts(with_ended, limit).into(),
-            id => ListAlertsResponse { alerts: vec![self.service.alert(AlertId(id))?.into()], count: 1 },
-        };
-        listed.alerts.iter_mut().for_each(|alert| redaction.alert(alert));
-        read(freshness, listed)
-    }
-
-    async fn acknowledge_alert(&self, request: Request<AcknowledgeAlertRequest>) -> RpcResult<WriteResponse> {
-        let (by, AcknowledgeAlertRequest { id, for_seconds }) = split(request)?;
-        let for_seconds = requests::seconds(for_seconds);
-        written(self.service.acknowledge_alert(by, AlertId(id), for_seconds).await)
-    }
-
-    async fn resolve_alert(&self, request: Request<ResolveAlertRequest>) -> RpcResult<WriteResponse> {
-        let (by, ResolveAlertRequest { id, verdict, technique }) = split(request)?;
-        written(self.service.resolve_alert(by, AlertId(id), parse_verdict(&verdict)?, &technique).await)
-    }
-
-    async fn silence_alerts(&self, request: Request<SilenceAlertsRequest>) -> RpcResult<WriteResponse> {
-        let (by, SilenceAlertsRequest { kind, source, host, for_seconds, reason }) = split(request)?;
-        let matches = requests::silence_match(kind, &source, host)?;
-        written(self.service.silence_alerts(by, matches, for_seconds, reason).await)
-    }
-
-    async fn list_silences(&self, request: Request<ListSilencesRequest>) -> RpcResult<ListSilencesResponse> {
-        let freshness = self.freshness(&request).await;
-        let silences = self.service.silences().iter().map(Into::into).collect();
-        read(freshness, ListSilencesResponse { silences })
-    }
-
-    async fn end_silence(&self, request: Request<EndSilenceRequest>) -> RpcResult<WriteResponse> {
-        let (by, EndSilenceRequest { id }) = split(request)?;
-        written(self.service.end_silence(by, SilenceId(id)).await)
-    }
-
-    async fn list_channels(&self, request: Request<ListChannelsRequest>) -> RpcResult<ListChannelsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.channels())
     }
 
     async fn add_content(&self, request: Request<Streaming<AddContentRequest>>) -> RpcResult<WriteResponse> {
@@ -541,60 +169,9 @@ impl admin_service_server::AdminService for Admin {
         self.service.content().read(request.get_ref()).await.map(Response::new)
     }
 
-    async fn list_contents(&self, request: Request<ListContentsRequest>) -> RpcResult<ListContentsResponse> {
-        let freshness = self.freshness(&request).await;
-        let name = Some(request.get_ref().name.as_str()).filter(|name| !name.is_empty());
-        read(freshness, self.service.contents(name, request.get_ref().limit as usize).await?)
-    }
-
-    async fn remove_content(&self, request: Request<ChangeContentRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeContentRequest { name, .. }) = split(request)?;
-        written(self.service.remove_content(by, name).await)
-    }
-
-    async fn list_feeds(&self, request: Request<ListFeedsRequest>) -> RpcResult<ListFeedsResponse> {
-        let freshness = self.freshness(&request).await;
-        let (mut listed, redaction) =
-            (self.service.feeds(&request.get_ref().name).await?, self.redaction(&request));
-        let settings = listed.feeds.iter_mut().flat_map(|feed| &mut feed.settings);
-        settings.flat_map(|settings| &mut settings.urls).for_each(|url| redaction.url(url));
-        read(freshness, listed)
-    }
-
     async fn upload_feed(&self, request: Request<Streaming<UploadFeedRequest>>) -> RpcResult<WriteResponse> {
         let (by, messages) = split(request)?;
         written(self.service.set_feed(by, requests::uploaded_feed(messages).await?).await)
-    }
-
-    async fn list_indicators(
-        &self,
-        request: Request<ListIndicatorsRequest>,
-    ) -> RpcResult<ListIndicatorsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.indicators(request.into_inner()).await?)
-    }
-
-    async fn list_campaigns(
-        &self,
-        request: Request<ListCampaignsRequest>,
-    ) -> RpcResult<ListCampaignsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.campaigns(request.into_inner()).await?)
-    }
-
-    async fn list_models(&self, request: Request<ListModelsRequest>) -> RpcResult<ListModelsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.models().await?)
-    }
-
-    async fn get_quality(&self, request: Request<GetQualityRequest>) -> RpcResult<Quality> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.quality(request.into_inner().days).await?)
-    }
-
-    async fn list_pauses(&self, request: Request<ListPausesRequest>) -> RpcResult<ListPausesResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, ListPausesResponse { pauses: self.service.pauses().await })
     }
 
     async fn save_packets(&self, request: Request<SavePacketsRequest>) -> RpcResult<Packets> {
@@ -602,126 +179,11 @@ impl admin_service_server::AdminService for Admin {
         self.service.save_packets(by, request).await.map(Response::new)
     }
 
-    async fn list_decoys(&self, request: Request<ListDecoysRequest>) -> RpcResult<ListDecoysResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, ListDecoysResponse { decoys: self.service.decoys(request.into_inner().name).await? })
-    }
-
-    async fn set_decoy_port(&self, request: Request<SetDecoyPortRequest>) -> RpcResult<WriteResponse> {
-        let (by, SetDecoyPortRequest { name, port }) = split(request)?;
-        written(self.service.set_decoy_port(by, requests::agent_id(name)?, port.unwrap_or_default()).await)
-    }
-
-    async fn list_decoy_sessions(
-        &self,
-        request: Request<ListDecoySessionsRequest>,
-    ) -> RpcResult<ListDecoySessionsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.decoy_sessions(self.redaction(&request), request.into_inner()).await?)
-    }
-
-    async fn list_honeytokens(
-        &self,
-        request: Request<ListHoneytokensRequest>,
-    ) -> RpcResult<ListHoneytokensResponse> {
-        let freshness = self.freshness(&request).await;
-        read(
-            freshness,
-            ListHoneytokensResponse { honeytokens: self.service.honeytokens(&self.redaction(&request)) },
-        )
-    }
-
-    async fn revoke_honeytoken(&self, request: Request<RevokeHoneytokenRequest>) -> RpcResult<WriteResponse> {
-        let (by, RevokeHoneytokenRequest { id }) = split(request)?;
-        written(self.service.revoke_honeytoken(by, &id).await)
-    }
-
     async fn list_shared_blocks(
         &self,
         request: Request<ListSharedBlocksRequest>,
     ) -> RpcResult<ListSharedBlocksResponse> {
-        Ok(Response::new(self.service.shared_blocks(request.into_inner()).await?))
-    }
-
-    async fn list_outputs(&self, request: Request<ListOutputsRequest>) -> RpcResult<ListOutputsResponse> {
-        let freshness = self.freshness(&request).await;
-        read(freshness, self.service.outputs().await)
-    }
-
-    async fn list_refused_events(
-        &self,
-        request: Request<ListRefusedEventsRequest>,
-    ) -> RpcResult<ListRefusedEventsResponse> {
-        let freshness = self.freshness(&request).await;
-        let refused = self.service.refused_events(&request.get_ref().output)?;
-        let events = refused.into_iter().map(write_refused).collect();
-        read(freshness, ListRefusedEventsResponse { events })
-    }
-
-    async fn test_output(&self, request: Request<ChangeOutputRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeOutputRequest { name, .. }) = split(request)?;
-        written(self.service.request_of_output(by, name, RelayAction::TestOutput).await)
-    }
-
-    async fn retry_output(&self, request: Request<ChangeOutputRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeOutputRequest { name, forget, .. }) = split(request)?;
-        let action = if forget { RelayAction::Forget } else { RelayAction::Retry };
-        written(self.service.request_of_output(by, name, action).await)
-    }
-
-    async fn replay_output(&self, request: Request<ChangeOutputRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeOutputRequest { name, since_seconds, .. }) = split(request)?;
-        let since = now().saturating_sub(Duration::from_secs(since_seconds));
-        written(self.service.request_of_output(by, name, RelayAction::Replay { since }).await)
-    }
-
-    async fn list_people(&self, request: Request<ListPeopleRequest>) -> RpcResult<ListPeopleResponse> {
-        let caller = Caller::of(&request)?;
-        let freshness = self.freshness(&request).await;
-        let name = Some(request.get_ref().name.as_str()).filter(|name| !name.is_empty());
-        read(freshness, self.service.people(&caller, name)?)
-    }
-
-    async fn set_person(&self, request: Request<SetPersonRequest>) -> RpcResult<SetPersonResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.change_person(by, PersonChange::try_from(request)?).await)
-    }
-
-    async fn remove_person(&self, request: Request<RemovePersonRequest>) -> RpcResult<WriteResponse> {
-        let (by, RemovePersonRequest { name, .. }) = split(request)?;
-        written(self.service.remove_person(by, name).await)
-    }
-
-    async fn end_sessions(&self, request: Request<EndSessionsRequest>) -> RpcResult<WriteResponse> {
-        let (by, EndSessionsRequest { name, session, .. }) = split(request)?;
-        let session = Some(session).filter(|session| !session.is_empty());
-        written(self.service.end_sessions(by, name, session).await)
-    }
-
-    async fn create_api_token(
-        &self,
-        request: Request<CreateApiTokenRequest>,
-    ) -> RpcResult<CreateApiTokenResponse> {
-        let (by, CreateApiTokenRequest { name, person, role, ttl_seconds }) = split(request)?;
-        let role = (role != TAXII_ROLE).then(|| people::token_role(&role)).transpose()?;
-        written(self.service.create_api_token(by, name, person, role, ttl_seconds).await)
-    }
-
-    async fn list_api_tokens(
-        &self,
-        request: Request<ListApiTokensRequest>,
-    ) -> RpcResult<ListApiTokensResponse> {
-        let caller = Caller::of(&request)?;
-        let freshness = self.freshness(&request).await;
-        let ListApiTokensRequest { person, all } = request.into_inner();
-        let tokens = self.service.api_tokens(&caller, person, all)?;
-        let tokens = tokens.into_iter().map(people::write_api_token).collect();
-        read(freshness, ListApiTokensResponse { tokens })
-    }
-
-    async fn revoke_api_token(&self, request: Request<RevokeApiTokenRequest>) -> RpcResult<WriteResponse> {
-        let (by, RevokeApiTokenRequest { name, person, .. }) = split(request)?;
-        written(self.service.revoke_api_token(by, name, person).await)
+        Ok(Response::new(self.service.list_shared_blocks(request.into_inner()).await?))
     }
 
     async fn preview(&self, request: Request<PreviewRequest>) -> RpcResult<PreviewResponse> {
@@ -730,10 +192,7 @@ impl admin_service_server::AdminService for Admin {
     }
 
     async fn list_events(&self, request: Request<ListEventsRequest>) -> RpcResult<ListEventsResponse> {
-        let found = self
-            .service
-            .past_events(self.redaction(&request), requests::event_query(request.into_inner())?)
-            .await?;
-        Ok(Response::new(responses::write_events(&found)))
+        let caller = Caller::of(&request)?;
+        Ok(Response::new(self.service.list_events(&caller, request.into_inner()).await?))
     }
 }

@@ -2,6 +2,7 @@
 
 use super::error::ServiceError;
 use netguard_core::{
+    identity::{Role, is_name},
     net::{Prefix, Protocol, parse_address},
     subject::{Service, Subject},
     time::{self as core_time, Timestamp},
@@ -86,6 +87,23 @@ pub(crate) fn describe_lifted(outcome: &Outcome) -> Option<String> {
     // A cluster that still runs version 3 does not count those beyond the limit.
     let at_least = if count >= limit { "at least " } else { "" };
     (count > 0).then(|| format!("{at_least}{} lifted", format_count(count, "decision")))
+}
+
+/// Returns a text, unless it is empty.
+pub(super) fn given(text: String) -> Option<String> {
+    Some(text).filter(|text| !text.is_empty())
+}
+
+pub(super) fn parse_role(name: &str) -> Result<Role, ServiceError> {
+    name.parse::<Role>().map_err(|error| ServiceError::invalid(format!("`{}`: {error}", escape_input(name))))
+}
+
+/// Checks the id of an agent. `agent` names its role in the error.
+pub(super) fn parse_agent_id(agent: &str, id: String) -> Result<String, ServiceError> {
+    if is_name(&id) {
+        return Ok(id);
+    }
+    Err(ServiceError::invalid(format!("`{}` is not a valid {agent} id", escape_input(&id))))
 }
 
 #[cfg(test)]
