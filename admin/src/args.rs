@@ -66,12 +66,12 @@ const GLOBAL_OPTIONS: &str = "Options of all commands";
     arg_required_else_help = true,
     arranged(),
     after_help = "Examples:\n  \
-        netguard-admin status\n  \
-        netguard-admin block 203.0.113.7 --for 4h --reason 'seen in the mail log'\n  \
-        netguard-admin explain 203.0.113.7\n  \
-        netguard-admin report --since 7d\n  \
-        netguard-admin -o json blocklist | jq -r '.decisions[].target'\n  \
-        netguard-admin enforce\n\n\
+        netguard status\n  \
+        netguard block 203.0.113.7 --for 4h --reason 'seen in the mail log'\n  \
+        netguard explain 203.0.113.7\n  \
+        netguard report --since 7d\n  \
+        netguard -o json blocklist | jq -r '.decisions[].target'\n  \
+        netguard enforce\n\n\
         Exit codes: 0 done, 1 refused by the cluster (doctor and status --check: something needs attention), 2 wrong usage, 3 no coordinator reached."
 )]
 pub struct Cli {
@@ -132,7 +132,7 @@ pub struct DecisionFilter {
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Show whether your hosts are protected, and what to do about each problem
-    #[command(after_help = "Examples:\n  netguard-admin status\n  netguard-admin status --check")]
+    #[command(after_help = "Examples:\n  netguard status\n  netguard status --check")]
     Status {
         /// Exit with code 1 when something needs attention, for scripts and health checks
         #[arg(long)]
@@ -140,7 +140,7 @@ pub enum Command {
     },
     /// Watch attackers, decisions and hosts live on this terminal
     #[command(
-        after_help = "Examples:\n  netguard-admin top\n  netguard-admin top --once\n\nPress ? for a list of all keys, and q to quit."
+        after_help = "Examples:\n  netguard top\n  netguard top --once\n\nPress ? for a list of all keys, and q to quit."
     )]
     Top {
         /// Print the view once as text and exit
@@ -150,63 +150,61 @@ pub enum Command {
     /// Check the fleet and this host for problems, with a remedy for each
     #[command(
         after_help = "Checks coordinators, certificates, clocks, versions and agents. Run as root, it also checks what the NetGuard \
-                      programs on this host need: kernel, firewall, interfaces. Exit code 1 when it finds a fault.\n\nExample:\n  netguard-admin doctor"
+                      programs on this host need: kernel, firewall, interfaces. Exit code 1 when it finds a fault.\n\nExample:\n  netguard doctor"
     )]
     Doctor,
     /// Collect information for a support request
-    #[command(after_help = "Example:\n  netguard-admin support dump")]
+    #[command(after_help = "Example:\n  netguard support dump")]
     Support {
         #[command(subcommand)]
         command: SupportCommand,
     },
     /// List, add, replace or remove the coordinators
-    #[command(after_help = "Example:\n  netguard-admin coordinators status")]
+    #[command(after_help = "Example:\n  netguard coordinators status")]
     #[command(name = "coordinators")]
     Cluster {
         #[command(subcommand)]
         command: Option<ClusterCommand>,
     },
     /// Switch blocking on, for all hosts; until then, automatic decisions are only shown
-    #[command(after_help = "Examples:\n  netguard-admin enforce\n  netguard-admin enforce --off")]
+    #[command(after_help = "Examples:\n  netguard enforce\n  netguard enforce --off")]
     Enforce {
         /// Only show new automatic decisions again
         #[arg(long)]
         off: bool,
     },
     /// Print a link that signs you in to the web console; a new name gets an account as owner
-    #[command(after_help = "Example:\n  netguard-admin sign-in alice")]
+    #[command(after_help = "Example:\n  netguard sign-in alice")]
     SignIn {
         /// Name of your account
         name: String,
     },
     /// Save decisions, settings and keys in one file
     #[command(
-        after_help = "Examples:\n  netguard-admin backup netguard.backup\n  netguard-admin backup netguard.backup --key-file /root/backup.key\n\nAnybody who has the file, and its key if it is encrypted, can issue certificates for any role, and read the passwords and URLs of alert channels. `netguard restore FILE` goes back to it."
+        after_help = "Examples:\n  netguard backup netguard.backup\n  netguard backup netguard.backup --key-file /root/backup.key\n\nAnybody who has the file, and its key if it is encrypted, can issue certificates for any role, and read the passwords and URLs of alert channels. `netguard restore FILE` goes back to it."
     )]
     Backup(BackupArgs),
     /// The earlier name of `backup`
-    #[command(after_help = "Example:\n  netguard-admin snapshot save netguard.backup")]
+    #[command(after_help = "Example:\n  netguard snapshot save netguard.backup")]
     Snapshot {
         #[command(subcommand)]
         command: SnapshotCommand,
     },
     /// Create the tokens with which hosts join the fleet
-    #[command(
-        after_help = "Examples:\n  netguard-admin token create\n  netguard-admin token create --uses 50 --for 1d"
-    )]
+    #[command(after_help = "Examples:\n  netguard token create\n  netguard token create --uses 50 --for 1d")]
     Token {
         #[command(subcommand)]
         command: Option<TokenCommand>,
     },
     /// Keep the settings of the whole fleet in one file
-    #[command(after_help = "Example:\n  netguard-admin config export")]
+    #[command(after_help = "Example:\n  netguard config export")]
     Config {
         #[command(subcommand)]
         command: ConfigCommand,
     },
     /// List, remove, rename, replace or label hosts
     #[command(
-        after_help = "Examples:\n  netguard-admin hosts\n  netguard-admin hosts label web-1 role=web\n  netguard-admin hosts remove web-3"
+        after_help = "Examples:\n  netguard hosts\n  netguard hosts label web-1 role=web\n  netguard hosts remove web-3"
     )]
     Hosts {
         #[command(subcommand)]
@@ -218,7 +216,7 @@ pub enum Command {
     },
     /// List the open ports of hosts and containers, and whether each is protected
     #[command(
-        after_help = "The filters select hosts.\n\nExamples:\n  netguard-admin services\n  netguard-admin services --search web-1\n  netguard-admin services --state unprotected    # the hosts with such a service"
+        after_help = "The filters select hosts.\n\nExamples:\n  netguard services\n  netguard services --search web-1\n  netguard services --state unprotected    # the hosts with such a service"
     )]
     Services {
         #[command(flatten)]
@@ -249,19 +247,19 @@ pub enum Command {
         command: AuthorityCommand,
     },
     /// List or revoke the certificates that may run these commands
-    #[command(after_help = "Example:\n  netguard-admin admins")]
+    #[command(after_help = "Example:\n  netguard admins")]
     Admins {
         #[command(subcommand)]
         command: Option<AdminCommand>,
     },
     /// Give people an account for the web console
-    #[command(after_help = "Example:\n  netguard-admin people add alice --role owner")]
+    #[command(after_help = "Example:\n  netguard people add alice --role owner")]
     People {
         #[command(subcommand)]
         command: Option<PeopleCommand>,
     },
     /// Give programs a token for the REST API
-    #[command(after_help = "Example:\n  netguard-admin api-tokens")]
+    #[command(after_help = "Example:\n  netguard api-tokens")]
     ApiTokens {
         #[command(subcommand)]
         command: Option<ApiTokenCommand>,
@@ -273,7 +271,7 @@ pub enum Command {
     },
     /// Block an IP address or a network on every host
     #[command(
-        after_help = "Examples:\n  netguard-admin block 203.0.113.7\n  netguard-admin block 2001:db8:1::/48 --for 30d --reason 'spam network'\n  netguard-admin block 203.0.113.7 --throttle   # limit new connections only"
+        after_help = "Examples:\n  netguard block 203.0.113.7\n  netguard block 2001:db8:1::/48 --for 30d --reason 'spam network'\n  netguard block 203.0.113.7 --throttle   # limit new connections only"
     )]
     #[command(visible_alias = "ban")]
     Block {
@@ -303,7 +301,7 @@ pub enum Command {
     },
     /// Lift a block, for example after a false positive
     #[command(
-        after_help = "Examples:\n  netguard-admin unblock 203.0.113.7\n  netguard-admin unblock 203.0.113.0/24   # every decision within\n  netguard-admin unblock 6f0c1a…          # one decision by its id\n  netguard-admin unblock --sensor web-1      # shows what only web-1 saw\n  netguard-admin unblock --kind port_scan --since 2h --yes"
+        after_help = "Examples:\n  netguard unblock 203.0.113.7\n  netguard unblock 203.0.113.0/24   # every decision within\n  netguard unblock 6f0c1a…          # one decision by its id\n  netguard unblock --sensor web-1      # shows what only web-1 saw\n  netguard unblock --kind port_scan --since 2h --yes"
     )]
     #[command(visible_alias = "unban")]
     Unblock {
@@ -327,17 +325,17 @@ pub enum Command {
     },
     /// Show access rules, the rate limits of websites, and trusted lists
     #[command(
-        after_help = "They are settings of the policy. Examples:\n  netguard-admin policy set 'access.ssh={ports: [22], only: [country:DE]}'\n  netguard-admin policy set 'sites.example.org={requests_per_second: 20}'\n  netguard-admin access"
+        after_help = "They are settings of the policy. Examples:\n  netguard policy set 'access.ssh={ports: [22], only: [country:DE]}'\n  netguard policy set 'sites.example.org={requests_per_second: 20}'\n  netguard access"
     )]
     Access {
         #[command(subcommand)]
         command: Option<AccessCommand>,
     },
     /// Connect a web server or reverse proxy to NetGuard, or print the lines that do
-    #[command(after_help = "Example:\n  netguard-admin proxy-config nginx")]
+    #[command(after_help = "Example:\n  netguard proxy-config nginx")]
     ProxyConfig(ProxyConfigArgs),
     /// List your own hosts that may be compromised, and their outgoing activity to review
-    #[command(after_help = "Examples:\n  netguard-admin suspects\n  netguard-admin suspects --host web-2")]
+    #[command(after_help = "Examples:\n  netguard suspects\n  netguard suspects --host web-2")]
     Suspects {
         /// Only this host
         #[arg(long, global = true)]
@@ -346,39 +344,37 @@ pub enum Command {
         command: Option<SuspectCommand>,
     },
     /// Erase an address where that is possible, and list where it remains
-    #[command(after_help = "Example:\n  netguard-admin forget 203.0.113.7")]
+    #[command(after_help = "Example:\n  netguard forget 203.0.113.7")]
     Forget {
         /// IP address; one of IPv6 stands for its /64
         address: String,
     },
     /// List what is blocked now, or with --since what was blocked before
     #[command(
-        after_help = "Examples:\n  netguard-admin blocklist\n  netguard-admin blocklist --since 7d --service ssh\n  netguard-admin blocklist 10.0.0.0/8 --enforced\n  netguard-admin blocklist --search 'ssh 198.51.100.0/24'\n  netguard-admin blocklist --kind port_scan --count\n  netguard-admin -o json blocklist --verb throttle"
+        after_help = "Examples:\n  netguard blocklist\n  netguard blocklist --since 7d --service ssh\n  netguard blocklist 10.0.0.0/8 --enforced\n  netguard blocklist --search 'ssh 198.51.100.0/24'\n  netguard blocklist --kind port_scan --count\n  netguard -o json blocklist --verb throttle"
     )]
     #[command(visible_alias = "decisions")]
     Blocklist(BlocklistArgs),
     /// Sum up the attacks of a period, with likely false positives first
     #[command(
-        after_help = "Examples:\n  netguard-admin report --since 7d\n  netguard-admin report --since 2026-01-01 --until 2026-02-01 --format markdown\n  netguard-admin -o json report --service ssh --top 100\n\n`netguard-admin blocklist --since 7d` lists the decisions one by one."
+        after_help = "Examples:\n  netguard report --since 7d\n  netguard report --since 2026-01-01 --until 2026-02-01 --format markdown\n  netguard -o json report --service ssh --top 100\n\n`netguard blocklist --since 7d` lists the decisions one by one."
     )]
     Report(ReportArgs),
     /// Follow, finish or take back large changes, which a few hosts (canaries) enforce first
-    #[command(after_help = "Example:\n  netguard-admin rollouts")]
+    #[command(after_help = "Example:\n  netguard rollouts")]
     Rollouts {
         #[command(subcommand)]
         command: Option<RolloutCommand>,
     },
     /// Add packs of detection rules: your own, those of CrowdSec or of Sigma
-    #[command(after_help = "Example:\n  netguard-admin packs")]
+    #[command(after_help = "Example:\n  netguard packs")]
     #[command(name = "packs", alias = "content")]
     Content {
         #[command(subcommand)]
         command: Option<ContentCommand>,
     },
     /// Subscribe to threat feeds and to lists of trusted addresses
-    #[command(
-        after_help = "Examples:\n  netguard-admin feeds catalogue\n  netguard-admin feeds add spamhaus-drop"
-    )]
+    #[command(after_help = "Examples:\n  netguard feeds catalogue\n  netguard feeds add spamhaus-drop")]
     Feeds {
         #[command(subcommand)]
         command: Option<FeedCommand>,
@@ -389,19 +385,19 @@ pub enum Command {
         command: Option<CampaignCommand>,
     },
     /// Show what attackers did at your honeypots (decoys), or open and close their ports
-    #[command(after_help = "Examples:\n  netguard-admin decoys\n  netguard-admin decoys sessions")]
+    #[command(after_help = "Examples:\n  netguard decoys\n  netguard decoys sessions")]
     Decoys {
         #[command(subcommand)]
         command: Option<DecoyCommand>,
     },
     /// Create fake credentials that raise an alert when they are used
-    #[command(after_help = "Example:\n  netguard-admin honeytoken")]
+    #[command(after_help = "Example:\n  netguard honeytoken")]
     Honeytoken {
         #[command(subcommand)]
         command: Option<HoneytokenCommand>,
     },
     /// Show, train and activate the models that learn what is usual for this fleet
-    #[command(after_help = "Example:\n  netguard-admin models")]
+    #[command(after_help = "Example:\n  netguard models")]
     Models {
         #[command(subcommand)]
         command: Option<ModelCommand>,
@@ -419,14 +415,14 @@ pub enum Command {
         command: Option<AgentCommand>,
     },
     /// Check the delivery of events to your SIEM, to Kafka and to other systems
-    #[command(after_help = "Example:\n  netguard-admin outputs")]
+    #[command(after_help = "Example:\n  netguard outputs")]
     Outputs {
         #[command(subcommand)]
         command: Option<OutputCommand>,
     },
     /// List, acknowledge, resolve or silence alerts
     #[command(
-        after_help = "Examples:\n  netguard-admin alerts\n  netguard-admin alerts acknowledge 12 --for 4h\n  netguard-admin alerts test email"
+        after_help = "Examples:\n  netguard alerts\n  netguard alerts acknowledge 12 --for 4h\n  netguard alerts test email"
     )]
     Alerts {
         #[command(subcommand)]
@@ -434,7 +430,7 @@ pub enum Command {
     },
     /// List, add or remove the addresses that are never blocked
     #[command(
-        after_help = "Examples:\n  netguard-admin allowlist\n  netguard-admin allowlist add 198.51.100.0/24 --reason 'office'\n  netguard-admin allowlist add 203.0.113.7 --for 7d\n  netguard-admin allowlist remove 203.0.113.7"
+        after_help = "Examples:\n  netguard allowlist\n  netguard allowlist add 198.51.100.0/24 --reason 'office'\n  netguard allowlist add 203.0.113.7 --for 7d\n  netguard allowlist remove 203.0.113.7"
     )]
     #[command(visible_alias = "whitelist")]
     Allowlist {
@@ -443,7 +439,7 @@ pub enum Command {
     },
     /// Show why an address is blocked or not
     #[command(
-        after_help = "Examples:\n  netguard-admin explain 203.0.113.7\n  netguard-admin explain 203.0.113.7 --verbose\n  netguard-admin explain tcp/10.0.0.1:80\n  netguard-admin explain 6f0c1a…   # a decision id"
+        after_help = "Examples:\n  netguard explain 203.0.113.7\n  netguard explain 203.0.113.7 --verbose\n  netguard explain tcp/10.0.0.1:80\n  netguard explain 6f0c1a…   # a decision id"
     )]
     Explain {
         /// Address or prefix, a service such as tcp/10.0.0.1:80, account:NAME, host:NAME, or the id of a decision
@@ -461,7 +457,7 @@ pub enum Command {
     },
     /// List what was found about accounts, hosts and networks, on which no firewall can act
     #[command(
-        after_help = "Examples:\n  netguard-admin detections\n  netguard-admin detections account:alice\n  netguard-admin -o json detections --last 1000"
+        after_help = "Examples:\n  netguard detections\n  netguard detections account:alice\n  netguard -o json detections --last 1000"
     )]
     Detections {
         /// Only those about this account, host or network, such as account:alice, host:web-1 or 192.0.2.0/24
@@ -473,7 +469,7 @@ pub enum Command {
     },
     /// List which addresses communicated, as the sensors counted it
     #[command(
-        after_help = "Examples:\n  netguard-admin flows\n  netguard-admin flows --destination 10.0.0.5 --port 22 --since 15m\n  netguard-admin -o json flows --source 203.0.113.0/24 --top 100 --by-flows\n\nSensors count separately: a flow that two sensors saw is listed twice."
+        after_help = "Examples:\n  netguard flows\n  netguard flows --destination 10.0.0.5 --port 22 --since 15m\n  netguard -o json flows --source 203.0.113.0/24 --top 100 --by-flows\n\nSensors count separately: a flow that two sensors saw is listed twice."
     )]
     Flows {
         /// Only flows from this address or prefix
@@ -503,7 +499,7 @@ pub enum Command {
     },
     /// Print events as they happen
     #[command(
-        after_help = "Examples:\n  netguard-admin watch\n  netguard-admin watch --since 2d --type decision,unblock\n  netguard-admin -o json watch --since 24h --no-follow   # what happened today\n  netguard-admin -o json watch --after 41.1_1.3.7        # resume, at any coordinator\n\nCoordinators store events for 30 days (history in their configuration)."
+        after_help = "Examples:\n  netguard watch\n  netguard watch --since 2d --type decision,unblock\n  netguard -o json watch --since 24h --no-follow   # what happened today\n  netguard -o json watch --after 41.1_1.3.7        # resume, at any coordinator\n\nCoordinators store events for 30 days (history in their configuration)."
     )]
     Watch {
         /// Resume after this cursor, which `-o json` shows for each event
@@ -524,7 +520,7 @@ pub enum Command {
     },
     /// Find events that have happened
     #[command(
-        after_help = "Examples:\n  netguard-admin events\n  netguard-admin events 203.0.113.7 --since 2d\n  netguard-admin -o json events --type decision --since 1d --last 0\n\nIf older events are left out, standard error says so, and in JSON the first event has the field `more`."
+        after_help = "Examples:\n  netguard events\n  netguard events 203.0.113.7 --since 2d\n  netguard -o json events --type decision --since 1d --last 0\n\nIf older events are left out, standard error says so, and in JSON the first event has the field `more`."
     )]
     Events {
         /// Only events in which this text occurs, in any case
@@ -541,15 +537,13 @@ pub enum Command {
         last: usize,
     },
     /// Tune thresholds and durations, and choose what is enforced
-    #[command(
-        after_help = "Examples:\n  netguard-admin policy set mode=enforce\n  netguard-admin policy show"
-    )]
+    #[command(after_help = "Examples:\n  netguard policy set mode=enforce\n  netguard policy show")]
     Policy {
         #[command(subcommand)]
         command: PolicyCommand,
     },
     /// Show who changed what, or check that nobody has changed the record of it
-    #[command(after_help = "Example:\n  netguard-admin audit --last 10")]
+    #[command(after_help = "Example:\n  netguard audit --last 10")]
     #[command(args_conflicts_with_subcommands = true)]
     Audit {
         #[command(subcommand)]
@@ -568,7 +562,7 @@ pub enum Command {
     },
     /// Block the addresses of a list from another program
     #[command(
-        after_help = "Examples:\n  netguard-admin import drop.txt --for 1d --reason 'Spamhaus DROP'\n  ipset save bad | netguard-admin import - --dry-run\n  cscli decisions list -o json | netguard-admin import -\n\nEach entry is checked by itself: an address that must never be blocked is refused with its line number, and the rest is imported (with --strict: nothing)."
+        after_help = "Examples:\n  netguard import drop.txt --for 1d --reason 'Spamhaus DROP'\n  ipset save bad | netguard import - --dry-run\n  cscli decisions list -o json | netguard import -\n\nEach entry is checked by itself: an address that must never be blocked is refused with its line number, and the rest is imported (with --strict: nothing)."
     )]
     Import {
         /// The list; `-` for standard input
@@ -604,7 +598,7 @@ pub enum Command {
     },
     /// Print the enforced decisions as a list for another program
     #[command(
-        after_help = "Examples:\n  netguard-admin export > blocked.txt                # addresses only\n  netguard-admin export --format csv > blocked.csv   # with durations and reasons, for `import`\n  netguard-admin export --format ipset | ipset restore\n  netguard-admin export --format nft | nft -f -"
+        after_help = "Examples:\n  netguard export > blocked.txt                # addresses only\n  netguard export --format csv > blocked.csv   # with durations and reasons, for `import`\n  netguard export --format ipset | ipset restore\n  netguard export --format nft | nft -f -"
     )]
     Export {
         /// Format of the list

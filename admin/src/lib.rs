@@ -21,7 +21,6 @@ use clap::Parser as _;
 use netguard_client::{
     cluster::{self, Cluster, ClusterOptions},
     crypto, failure,
-    program_names::for_reader,
 };
 use netguard_core::escape;
 use std::{
@@ -67,7 +66,7 @@ async fn parse_and_execute(
 /// Prints what is wrong with a command line, and returns the exit code. `--help` and `--version` come here too, with exit code 0.
 pub fn report_usage(error: &clap::Error, out: &mut (dyn Write + Send), err: &mut (dyn Write + Send)) -> u8 {
     let sink: &mut (dyn Write + Send) = if error.use_stderr() { err } else { out };
-    let _ = write!(sink, "{}", for_reader(&error.render().to_string()));
+    let _ = write!(sink, "{}", error.render());
     u8::from(error.use_stderr()) * Failure::USAGE
 }
 
@@ -75,9 +74,7 @@ pub fn report_usage(error: &clap::Error, out: &mut (dyn Write + Send), err: &mut
 pub fn report(result: Result<(), Failure>, err: &mut (dyn Write + Send)) -> u8 {
     let Err(failure) = result else { return 0 };
     if !failure.is_closed_pipe() {
-        let program = for_reader("netguard-admin ");
-        let _ =
-            writeln!(err, "{}: {}", program.trim_end(), for_reader(&escape::one_line(&failure.to_string())));
+        let _ = writeln!(err, "netguard: {}", escape::one_line(&failure.to_string()));
     }
     failure.exit_code()
 }
@@ -181,7 +178,7 @@ pub fn main(mut arguments: Vec<std::ffi::OsString>) -> ExitCode {
         Err(error) => {
             let _ = writeln!(
                 stderr(),
-                "netguard-admin: cannot start: {error}; check this process's limits (ulimit -a)"
+                "netguard: cannot start: {error}; check this process's limits (ulimit -a)"
             );
             ExitCode::from(3)
         }

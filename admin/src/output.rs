@@ -8,7 +8,6 @@ pub(crate) mod terminal;
 use crate::{Failure, cluster::ClusterClock, escape, moment};
 use clap::ValueEnum;
 use comfy_table::Table;
-use netguard_client::program_names::for_reader;
 use netguard_proto::hosts::SMALL_FLEET;
 use serde::Serialize;
 use std::io::Write;
@@ -84,7 +83,7 @@ impl<'a> Output<'a> {
 
     pub(crate) fn show(&mut self, view: &impl View) -> Result<(), Failure> {
         let text = match self.format {
-            Format::Table => for_reader(&view.text(self.now())).into_owned(),
+            Format::Table => view.text(self.now()),
             Format::Json => json(view, serde_json::to_string_pretty)?,
             Format::Yaml => yaml(view)?,
         };
@@ -130,7 +129,7 @@ impl<'a> Output<'a> {
     /// Writes a message to the user on standard error. It is not part of the result.
     pub(crate) fn remark(&mut self, text: &str) {
         // A message that cannot be written must not prevent the result from being written.
-        let _ = writeln!(self.err, "{}", for_reader(&escape::one_line(text)));
+        let _ = writeln!(self.err, "{}", escape::one_line(text));
     }
 }
 

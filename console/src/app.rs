@@ -52,7 +52,7 @@ pub fn run(
         let directory = config.data_dir.join("identity");
         let endpoints = Endpoints::new(config.coordinators.clone())?.remembering(&directory);
         let identity = Identity::load(&directory)
-            .context("this host is not enrolled: run `netguard-console enroll --server HOST:7443`")?;
+            .context("this host is not enrolled: run `netguard console enroll --server HOST:7443`")?;
         let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
 
         let mut shown = metrics::Metrics::new("netguard-console", env!("CARGO_PKG_VERSION"));

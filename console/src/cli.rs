@@ -37,7 +37,7 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Join a cluster with a token from `netguard-admin token create --role console`
+    /// Join a cluster with a token from `netguard token create --role console`
     Enroll(Enroll),
     /// Serve people and programs until stopped
     Run(Run),

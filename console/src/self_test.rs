@@ -35,7 +35,7 @@ pub fn run(config: &ConsoleConfig) -> SelfTestReport {
         encrypted.map(|tls| tls.map_or("HTTP, since only this host can connect", |_| "HTTPS").to_owned());
     findings.add("listener", protocol);
     let identity = Identity::load(&config.data_dir.join("identity"))
-        .context("this host is not enrolled: run `netguard-console enroll --server HOST:7443`");
+        .context("this host is not enrolled: run `netguard console enroll --server HOST:7443`");
     findings.add_identity("identity", identity, SystemTime::now());
     if let Some(assistant) = &config.assistant {
         match assistant.test() {

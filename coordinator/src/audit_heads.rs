@@ -25,7 +25,7 @@ const MIN_INTERVAL: Duration = Duration::from_millis(100);
 /// Pause after a head could not be written, as while the disk of the witness is away.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Signed heads of the audit trail, with which `netguard-admin audit verify` finds every change of it.
+/// Signed heads of the audit trail, with which `netguard audit verify` finds every change of it.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct AuditConfig {

@@ -247,7 +247,7 @@ impl Backups {
             return String::new();
         }
         format!(
-            "no backup is known to have left the coordinators within 7 days: copy {} to another machine regularly and set `backups.copied: true`, or run `netguard-admin backup FILE` on a workstation",
+            "no backup is known to have left the coordinators within 7 days: copy {} to another machine regularly and set `backups.copied: true`, or run `netguard backup FILE` on a workstation",
             self.data_dir.join(DIRECTORY).display()
         )
     }

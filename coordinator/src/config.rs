@@ -66,9 +66,9 @@ pub struct Config {
     pub budget: Budget,
     /// Limits for each IPv4 address or IPv6 /64. Raise them if a load balancer or NAT hides the addresses of agents.
     pub per_address: PerAddress,
-    /// Evidence stored on disk, for `netguard-admin policy test --since`.
+    /// Evidence stored on disk, for `netguard policy test --since`.
     pub evidence_archive: ArchiveConfig,
-    /// Events stored on disk, for `netguard-admin watch --since` and for log servers that were away.
+    /// Events stored on disk, for `netguard watch --since` and for log servers that were away.
     pub history: HistoryConfig,
     /// The backups of each day and each upgrade.
     pub backups: BackupConfig,
@@ -83,7 +83,7 @@ pub struct Config {
     /// Addresses and prefixes that must never be blocked, in addition to those that coordinators detect.
     #[schemars(with = "Vec<Prefix>")]
     pub never_block: Vec<NeverBlockPrefix>,
-    /// Where events are sent, in addition to `netguard-admin watch`.
+    /// Where events are sent, in addition to `netguard watch`.
     pub events: EventsConfig,
     /// Listener for CrowdSec bouncers, which read decisions there; off by default. HTTP on loopback, HTTPS elsewhere.
     #[schemars(extend("title" = "address:port"))]

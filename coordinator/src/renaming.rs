@@ -28,7 +28,7 @@ pub(crate) async fn rename(
         tracing::warn!(
             wanted,
             current,
-            "this host keeps its name for now, since another or a revoked agent has the new one: `netguard-admin agents prune` frees that 14 days after its last certificate ended"
+            "this host keeps its name for now, since another or a revoked agent has the new one: `netguard agents prune` frees that 14 days after its last certificate ended"
         );
         return Ok(current.to_owned());
     }

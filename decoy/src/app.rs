@@ -117,7 +117,7 @@ pub(crate) fn run_alone(
 
 pub(crate) fn identity(data_dir: &Path) -> anyhow::Result<Identity> {
     Identity::load(&data_dir.join("identity"))
-        .context("this host is not enrolled: run `netguard-decoy enroll --server HOST:7443`")
+        .context("this host is not enrolled: run `netguard decoy enroll --server HOST:7443`")
 }
 
 /// Returns listeners as the settings name them.

@@ -45,7 +45,7 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Join a cluster with a token from `netguard-admin token create --role decoy`
+    /// Join a cluster with a token from `netguard token create --role decoy`
     Enroll {
         #[command(flatten)]
         options: EnrolOptions,

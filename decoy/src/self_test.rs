@@ -29,10 +29,8 @@ pub async fn check_decoys(decoys: &Decoys, may_be_running: bool, report: &mut Se
         let part = format!("decoy {listener}");
         match listener.bind() {
             Ok(_) => report.add(&part, Ok("the port is free".to_owned())),
-            Err(_) if may_be_running => report.warn(
-                &part,
-                "the port is not free: `netguard-admin decoys` shows whether a running decoy has it",
-            ),
+            Err(_) if may_be_running => report
+                .warn(&part, "the port is not free: `netguard decoys` shows whether a running decoy has it"),
             Err(error) => report.warn(&part, &format!("{error:#}")),
         }
     }

@@ -51,7 +51,7 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
         let directory = config.data_dir.join("identity");
         let endpoints = Endpoints::new(config.coordinators.clone())?.remembering(&directory);
         let identity = Identity::load(&directory)
-            .context("this host is not enrolled: run `netguard-relay enroll --server HOST:7443`")?;
+            .context("this host is not enrolled: run `netguard relay enroll --server HOST:7443`")?;
         let (cluster, name) = (identity.spiffe.cluster.clone(), identity.spiffe.id.clone());
         let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
 

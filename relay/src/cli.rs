@@ -32,7 +32,7 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Join a cluster with a token from `netguard-admin token create --role relay`
+    /// Join a cluster with a token from `netguard token create --role relay`
     Enroll(Enroll),
     /// Send events to the outputs in the configuration until stopped
     Run(Run),

@@ -28,7 +28,7 @@ impl Conditions {
 
     /// Records why the test of a channel has failed, or with `None` that it has accepted a message.
     pub(crate) fn set_tested(&self, channel: &str, failure: Option<&String>) {
-        let remedy = format!("mend that, and run `netguard-admin alerts test {channel}`");
+        let remedy = format!("mend that, and run `netguard alerts test {channel}`");
         let what = failure.map(|why| format!("its last test has failed ({remedy}): {why}"));
         self.set(&format!("{TEST_OF}{channel}"), "channel.failing", what);
     }

@@ -207,7 +207,7 @@ impl Answer {
     pub fn check_reached(&self) -> Result<(), String> {
         match self.failure() {
             Some(failure) if self.status == StatusCode::NOT_FOUND => Err(format!(
-                "{}. Some services answer so to all but a message: try `netguard-admin alerts test` or `outputs test`",
+                "{}. Some services answer so to all but a message: try `netguard alerts test` or `outputs test`",
                 reason(failure)
             )),
             Some(failure) if !matches!(self.status.as_u16(), 400 | 405 | 411 | 415 | 422 | 501) => {

@@ -45,7 +45,7 @@ impl RelayMetrics {
         registry.register("refused", "Events that the target of an output refused", self.refused.clone());
         let help = "1 while the target of an output does not answer or asks to wait";
         registry.register("output_waiting", help, self.waiting.clone());
-        let help = "1 while an output needs a person; `netguard-admin outputs` says why";
+        let help = "1 while an output needs a person; `netguard outputs` says why";
         registry.register("output_paused", help, self.paused.clone());
         let help = "Attempts to send a message about alerts, by channel and outcome: delivered or failed";
         registry.register("alert_messages", help, self.messages.clone());

@@ -21,7 +21,7 @@ pub async fn run(config: &RelayConfig) -> SelfTestReport {
         config.check_settings().map(|_| format!("{outputs} outputs, {channels} channels for alerts"));
     findings.add("configuration", settings);
     let identity = Identity::load(&config.data_dir.join("identity"))
-        .context("this host is not enrolled: run `netguard-relay enroll --server HOST:7443`");
+        .context("this host is not enrolled: run `netguard relay enroll --server HOST:7443`");
     findings.add_identity("identity", identity, SystemTime::now());
     findings.add(
         "data directory",
@@ -65,8 +65,9 @@ pub async fn targets(outputs: &[OutputConfig], channels: &[ChannelConfig], findi
     checked.sort_unstable_by_key(|(index, ..)| *index);
     for (_, part, test, result) in checked {
         match result {
-            Ok(()) => findings
-                .add(&part, Ok(format!("the target answers; `netguard-admin {test}` tries a delivery"))),
+            Ok(()) => {
+                findings.add(&part, Ok(format!("the target answers; `netguard {test}` tries a delivery")))
+            }
             Err(why) => findings.warn(&part, &why),
         }
     }
@@ -125,16 +126,16 @@ mod tests {
         );
         assert_eq!(
             lines[2],
-            "ok     output webhook: the target answers; `netguard-admin outputs test webhook` tries a delivery"
+            "ok     output webhook: the target answers; `netguard outputs test webhook` tries a delivery"
         );
         assert_eq!(
             lines[3],
-            "ok     channel email: the target answers; `netguard-admin alerts test email` tries a delivery"
+            "ok     channel email: the target answers; `netguard alerts test email` tries a delivery"
         );
         assert!(lines[4].starts_with("warn   channel alertmanager: the connection failed"), "{text}");
         assert_eq!(
             lines[5],
-            "ok     channel webhook: the target answers; `netguard-admin alerts test webhook` tries a delivery"
+            "ok     channel webhook: the target answers; `netguard alerts test webhook` tries a delivery"
         );
         assert!(mail.mails().is_empty());
         assert!(hook.received().iter().all(|request| request.line.starts_with("HEAD ")));

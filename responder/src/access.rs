@@ -25,7 +25,7 @@ use rule::Rule;
 use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
 const NO_FIREWALL: &str = "the backend `memory` has no firewall: limit the rule to a `group`";
-const OPEN: &str = "its responder lets all visitors pass: `netguard-admin status` gives the reason";
+const OPEN: &str = "its responder lets all visitors pass: `netguard status` gives the reason";
 const BLOCKS_ONLY: &str = "its nginx has no Lua and enforces only blocks, so visitors pass through the CDN: see docs/reverse-proxies.md";
 const BYPASSED: &str =
     "eBPF networking lets some packets bypass the firewall: use `sites`, or a policy of that network";

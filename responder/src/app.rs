@@ -267,7 +267,7 @@ async fn repair_firewall<B: Backend>(enforcer: &mut Enforcer<B>) -> anyhow::Resu
             Ok(())
         }
         Err(error) => Err(error)
-            .context("this host cannot enforce decisions; run `netguard-responder preflight` for details"),
+            .context("this host cannot enforce decisions; run `netguard responder preflight` for details"),
     }
 }
 

@@ -250,8 +250,8 @@ pub enum BackendError {
     )]
     SetFull { without: usize, max: u32 },
     #[error(
-        "enforcement is switched off on this host since `netguard-responder panic` or `flush` was run; \
-         `netguard-responder resume` switches it on again"
+        "enforcement is switched off on this host since `netguard panic` or `flush` was run; \
+         `netguard resume` switches it on again"
     )]
     SwitchedOff,
     #[error(

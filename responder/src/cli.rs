@@ -46,7 +46,7 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Join a cluster with a token from `netguard-admin token create --role responder`
+    /// Join a cluster with a token from `netguard token create --role responder`
     Enroll(Enroll),
     /// Enforce decisions until stopped; afterwards the rules stay in force until they expire
     Run(Run),

@@ -71,7 +71,7 @@ pub(crate) fn sessions_unseen(seen: &SessionsSeen) -> Option<Condition> {
     let SessionsSeen::None(why) = seen else { return None };
     let what = format!(
         "SSH sessions are not recognised, so the address of a logged-in user can be blocked: {why}; or exempt \
-         such addresses with `netguard-admin allowlist add`"
+         such addresses with `netguard allowlist add`"
     );
     Some(condition(SESSIONS_NOT_RECOGNISED, what))
 }
@@ -82,14 +82,14 @@ pub(crate) fn decisions_withheld(guard: &PeerGuard) -> Option<Condition> {
     let first = withheld.next()?;
     let mut what = format!(
         "blocks would cut off {}, so these peers are spared for up to {} min: if the blocks are wrong, run \
-         `netguard-admin unblock {}`",
+         `netguard unblock {}`",
         first.affected,
         GRACE.as_secs() / 60,
         first.block.source
     );
     let more = withheld.count();
     if more > 0 {
-        what += &format!(", and the same for {more} more that `netguard-admin blocklist` shows");
+        what += &format!(", and the same for {more} more that `netguard blocklist` shows");
     }
     Some(condition(DECISIONS_WITHHELD, what))
 }

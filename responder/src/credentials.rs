@@ -33,7 +33,7 @@ impl Credentials {
                 "{error:#}. The responder enforces the decisions that it has stored, and gets no new ones: `netguard status` prints the remedy"
             ))),
             read => {
-                read.context("this host is not enrolled: run `netguard-responder enroll --server HOST:7443`")
+                read.context("this host is not enrolled: run `netguard responder enroll --server HOST:7443`")
             }
         }
     }

@@ -149,7 +149,7 @@ async fn answer(mut stream: UnixStream, calls: &mpsc::Sender<Call>) -> anyhow::R
 }
 
 async fn exchange(message: Message, data_dir: &Path) -> anyhow::Result<Vec<Found>> {
-    let mut stream = UnixStream::connect(data_dir.join(SOCKET_FILE)).await.context("nothing was done, since NetGuard does not run on this host or you are not root: start it and repeat this, or remove all blocks with `netguard-responder panic`")?;
+    let mut stream = UnixStream::connect(data_dir.join(SOCKET_FILE)).await.context("nothing was done, since NetGuard does not run on this host or you are not root: start it and repeat this, or remove all blocks with `netguard panic`")?;
     stream.write_all(&serde_json::to_vec(&message)?).await?;
     stream.shutdown().await?;
     let mut answer = Vec::new();

@@ -118,7 +118,7 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
         config.check()?;
         let directory = config.data_dir.join("identity");
         let identity = Identity::load(&directory)
-            .context("this host is not enrolled: run `netguard-sensor enroll --server HOST:7443`")?;
+            .context("this host is not enrolled: run `netguard sensor enroll --server HOST:7443`")?;
         let host = identity.spiffe.id.clone();
         let producer = Producer::new(identity, &directory, config.coordinators.clone())?
             .with_spool(config.data_dir.join("spool"), config.spool_size.0);

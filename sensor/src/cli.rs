@@ -44,7 +44,7 @@ pub struct Cli {
     /// Types of the records that `--read` prints, separated by commas; by default all that the format has
     #[arg(long, value_enum, value_delimiter = ',', requires = "read")]
     types: Vec<RecordType>,
-    /// Write the evidence of the file instead, as coordinators receive it (for `netguard-admin policy test --capture`):
+    /// Write the evidence of the file instead, as coordinators receive it (for `netguard policy test --capture`):
     /// batches in protobuf, each after its length
     #[arg(long, requires = "read", conflicts_with_all = ["format", "types"])]
     evidence: bool,
@@ -66,7 +66,7 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Join a cluster with a token from `netguard-admin token create --role sensor`
+    /// Join a cluster with a token from `netguard token create --role sensor`
     Enroll(Enroll),
     /// Capture and report until stopped
     Run(Run),

@@ -62,7 +62,7 @@ pub struct SensorConfig {
     pub application: Switch,
     /// Whether summaries of the flows are sent to the coordinators.
     pub flow_summaries: Switch,
-    /// Whether owners may fetch whole packets of this host, with their payloads, by `netguard-admin capture save`.
+    /// Whether owners may fetch whole packets of this host, with their payloads, by `netguard capture save`.
     pub save_packets: Switch,
     /// Whether the program gives up the rights that it does not need any more once it captures.
     pub sandbox: Sandbox,

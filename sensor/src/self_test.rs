@@ -18,7 +18,7 @@ pub fn run(config: &SensorConfig) -> SelfTestReport {
     let settings = config.check().map(|()| format!("{} coordinators", config.coordinators.len()));
     findings.add("configuration", settings);
     let identity = Identity::load(&config.data_dir.join("identity"))
-        .context("this host is not enrolled: run `netguard-sensor enroll --server HOST:7443`");
+        .context("this host is not enrolled: run `netguard sensor enroll --server HOST:7443`");
     findings.add_identity("identity", identity, SystemTime::now());
     findings.add(
         "data directory",

@@ -25,7 +25,7 @@ impl Admin {
     ///
     /// Errors: the message of a command that failed.
     pub(crate) async fn run(&self, command: &[&str]) -> anyhow::Result<String> {
-        let before = ["netguard-admin", "--server", &self.server, "--identity"].map(OsStr::new);
+        let before = ["netguard", "--server", &self.server, "--identity"].map(OsStr::new);
         let arguments =
             before.into_iter().chain([self.identity.as_os_str()]).chain(command.iter().map(OsStr::new));
         let (mut printed, mut remarks) = (Vec::new(), Vec::new());

@@ -33,7 +33,7 @@ const AGENT_ID: &str = netguard_coordinator::single_host::LOCAL;
 pub struct Running {
     pub coordinator: coordinator::Running,
     sensor: sensor::Running,
-    /// Directory of the owner's identity, for `netguard-admin --identity`.
+    /// Directory of the owner's identity, for `netguard --identity`.
     pub admin_dir: PathBuf,
     /// The address of the web console. `None` if it could not be started yet.
     pub console_url: Option<String>,
@@ -270,7 +270,7 @@ impl Running {
                 reason = self.coordinator.consensus.wait_for_failure() => break Some(reason),
                 event = events.next() => match event {
                     Some(watched) => if let Some(line) = event_lines::line(&watched.event) {
-                        say!("{}", netguard_daemon::terminal::for_reader(&line));
+                        say!("{line}");
                     },
                     None => break None,
                 },

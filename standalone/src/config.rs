@@ -75,7 +75,7 @@ pub struct StandaloneConfig {
     pub removed_channels: Vec<String>,
     /// A web address that is called every minute, so that an external service detects an outage of this host.
     pub heartbeat: Option<HeartbeatConfig>,
-    /// Events stored on disk, for `netguard-admin watch --since` and for log servers that were away.
+    /// Events stored on disk, for `netguard watch --since` and for log servers that were away.
     pub history: HistoryConfig,
     /// The backups of each day and each upgrade.
     pub backups: netguard_coordinator::backups::BackupConfig,
@@ -88,7 +88,7 @@ pub struct StandaloneConfig {
     pub feeds: FeedsConfig,
     /// Whether payloads are parsed, for attacks that only show there and for the names and URLs of feeds.
     pub application: Switch,
-    /// Whether owners may fetch whole packets of this host, with their payloads, by `netguard-admin capture save`.
+    /// Whether owners may fetch whole packets of this host, with their payloads, by `netguard capture save`.
     pub save_packets: Switch,
     /// Services that nobody has a reason to use. A list, such as `[ssh, telnet]`, stands for `listen`.
     #[serde(deserialize_with = "list_or_settings")]
@@ -138,7 +138,7 @@ pub struct StandaloneConfig {
     pub sign_in: SignInConfig,
     /// Signed heads of the audit trail, which prove that nobody has changed it.
     pub audit: AuditConfig,
-    /// Evidence stored on disk, for `netguard-admin policy test --since`.
+    /// Evidence stored on disk, for `netguard policy test --since`.
     pub evidence_archive: ArchiveConfig,
     /// Longest lifetime of new certificates.
     pub longest_certificate: Option<HumanDuration>,

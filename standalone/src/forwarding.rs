@@ -7,7 +7,6 @@ use crate::{
 };
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use netguard_admin::{EVERYDAY_COMMANDS, Failure, with_groups};
-use netguard_client::program_names::for_netguard;
 use netguard_daemon::remark;
 use netguard_responder::local::Request;
 use std::{
@@ -48,20 +47,12 @@ fn admin_command() -> Command {
         LOCAL,
         "Only on this host, without a coordinator. This is the default if no coordinator answers, or if this host may not command one",
     );
-    with_own_examples(netguard_admin::Cli::command())
+    netguard_admin::Cli::command()
         .mut_subcommand("suspects", |command| command.subcommand(Trace::command()))
         .mut_subcommand("explain", |command| command.arg(local.clone()))
         .mut_subcommand("unblock", |command| {
             command.arg(local.clone()).arg(flag(UNDO, "Enforce again what was lifted only on this host"))
         })
-}
-
-fn with_own_examples(command: Command) -> Command {
-    match command.get_after_help().map(|text| for_netguard(&text.to_string())) {
-        Some(text) => command.after_help(text),
-        None => command,
-    }
-    .mut_subcommands(with_own_examples)
 }
 
 /// Returns all that `netguard` accepts after its name, for its help, its manual pages and its completions.

@@ -40,7 +40,7 @@ pub(crate) async fn keep_renewed(coordinator_dir: PathBuf, admin_dir: PathBuf) {
             Ok(()) => has_failed = false,
             Err(error) => {
                 if !has_failed {
-                    tracing::warn!(%error, "the certificate for netguard-admin on this host cannot be renewed");
+                    tracing::warn!(%error, "the certificate for netguard on this host cannot be renewed");
                 }
                 has_failed = true;
             }

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 #[derive(Debug, Subcommand)]
 pub enum AccessCommand {
     /// Use a new database of locations although it differs much from the last one
-    #[command(after_help = "Example:\n  netguard-admin access accept country:DE")]
+    #[command(after_help = "Example:\n  netguard access accept country:DE")]
     Accept {
         /// The country or autonomous system that `status` names
         source: String,

@@ -21,7 +21,7 @@ pub enum AlertCommand {
         id: u64,
     },
     /// Record that you take care of an alert: nobody is notified of it again unless it becomes worse
-    #[command(after_help = "Example:\n  netguard-admin alerts acknowledge 7 --for 4h")]
+    #[command(after_help = "Example:\n  netguard alerts acknowledge 7 --for 4h")]
     #[command(visible_alias = "ack")]
     Acknowledge {
         /// Its id, as `alerts list` shows it
@@ -32,7 +32,7 @@ pub enum AlertCommand {
     },
     /// End an alert
     #[command(
-        after_help = "Examples:\n  netguard-admin alerts resolve 7 --as harmless\n  netguard-admin alerts resolve 7 --as real --technique T1110"
+        after_help = "Examples:\n  netguard alerts resolve 7 --as harmless\n  netguard alerts resolve 7 --as real --technique T1110"
     )]
     Resolve {
         /// Its id, as `alerts list` shows it
@@ -46,7 +46,7 @@ pub enum AlertCommand {
     },
     /// Notify nobody of some alerts for a time; they are still recorded
     #[command(
-        after_help = "Examples:\n  netguard-admin alerts silence --host web-1 --for 2h --reason 'new disk'\n  netguard-admin alerts silence --kind port_scan --source 198.51.100.0/24 --for 3d --reason 'penetration test'"
+        after_help = "Examples:\n  netguard alerts silence --host web-1 --for 2h --reason 'new disk'\n  netguard alerts silence --kind port_scan --source 198.51.100.0/24 --for 3d --reason 'penetration test'"
     )]
     Silence(SilenceArgs),
     /// List the silences that are in force

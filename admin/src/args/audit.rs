@@ -7,7 +7,7 @@ use std::path::PathBuf;
 pub enum AuditCommand {
     /// Check that no entry was edited, removed, inserted or moved, and that the end was not cut off
     #[command(
-        after_help = "Examples:\n  netguard-admin audit verify --heads /mnt/witness/netguard-heads\n  netguard-admin --server 10.0.0.2:7443 --stale audit verify --heads /var/log/remote/netguard.log   # the copy of one coordinator\n\nWithout --heads, a change is found only if the attacker did not recompute the hashes. The exit code is 1 if the trail was changed, or may have been."
+        after_help = "Examples:\n  netguard audit verify --heads /mnt/witness/netguard-heads\n  netguard --server 10.0.0.2:7443 --stale audit verify --heads /var/log/remote/netguard.log   # the copy of one coordinator\n\nWithout --heads, a change is found only if the attacker did not recompute the hashes. The exit code is 1 if the trail was changed, or may have been."
     )]
     Verify {
         /// File with signed heads, in any format: that of `audit.heads_file`, a log of syslog, or a file of the relay; can be given

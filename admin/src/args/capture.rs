@@ -9,7 +9,7 @@ pub enum CaptureCommand {
     /// List the sensors that are paused (the default without a subcommand)
     List,
     /// Pause the capture of packets, so that attacks in them are not detected. Logs are still read
-    #[command(after_help = "Example:\n  netguard-admin capture stop web-1 --for 2h --reason 'load test'")]
+    #[command(after_help = "Example:\n  netguard capture stop web-1 --for 2h --reason 'load test'")]
     Stop {
         /// Its name, as `sensors` shows it [default: all sensors]
         #[arg(value_parser = NonEmptyStringValueParser::new())]
@@ -29,7 +29,7 @@ pub enum CaptureCommand {
     },
     /// Fetch packets as pcapng, from a sensor whose own settings allow it. Ctrl-C keeps those that have arrived
     #[command(
-        after_help = "Example:\n  netguard-admin capture save web-1 --filter 'tcp port 443' --for 30s web-1.pcapng"
+        after_help = "Example:\n  netguard capture save web-1 --filter 'tcp port 443' --for 30s web-1.pcapng"
     )]
     Save(SaveArgs),
 }

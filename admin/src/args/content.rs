@@ -11,10 +11,10 @@ pub enum ContentCommand {
                       (canary.hold_seconds of the policy), all other sensors follow. If one of them cannot load it, the earlier \
                       version stays in use, and `packs show` says why.\n\n\
                       Examples:\n  \
-                      netguard-admin packs add shop.yaml\n  \
-                      netguard-admin packs add ./shop-rules/ --name shop   # all .yaml files below\n  \
-                      netguard-admin packs add /etc/crowdsec               # CrowdSec's parsers and scenarios\n  \
-                      generate-patterns | netguard-admin packs add - --name shop\n\n\
+                      netguard packs add shop.yaml\n  \
+                      netguard packs add ./shop-rules/ --name shop   # all .yaml files below\n  \
+                      netguard packs add /etc/crowdsec               # CrowdSec's parsers and scenarios\n  \
+                      generate-patterns | netguard packs add - --name shop\n\n\
                       A pack of patterns for HTTP requests:\n  \
                       patterns:\n    \
                       - name: coupon-guessing\n      \
@@ -37,7 +37,7 @@ pub enum ContentCommand {
     },
     /// Declare a path a login: a client that posts to it more than 15 times in a row loses the websites
     #[command(
-        after_help = "Example:\n  netguard-admin packs add-login /portal/enter\n\nThis adds a pack, which `packs remove` takes back. One post is forgotten every 10 seconds."
+        after_help = "Example:\n  netguard packs add-login /portal/enter\n\nThis adds a pack, which `packs remove` takes back. One post is forgotten every 10 seconds."
     )]
     AddLogin {
         /// The path, without host and query

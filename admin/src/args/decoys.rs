@@ -25,7 +25,7 @@ pub enum DecoyCommand {
     /// Rank users, passwords, commands, clients, URLs and files, and compare adaptive with static content
     Top(SessionArgs),
     /// Open one of a decoy's spare ports, and keep it open
-    #[command(after_help = "Example:\n  netguard-admin decoys open dmz-1 telnet 2323")]
+    #[command(after_help = "Example:\n  netguard decoys open dmz-1 telnet 2323")]
     Open(PortArgs),
     /// Close one of a decoy's spare ports, and keep it closed also while it is attacked
     Close(PortArgs),
@@ -74,7 +74,7 @@ pub struct PortArgs {
 pub enum HoneytokenCommand {
     /// Create a honeytoken, which is shown only once
     #[command(
-        after_help = "Examples:\n  netguard-admin honeytoken create --kind login --place web-3:/root/.netrc\n  netguard-admin honeytoken create --kind document --place share:/finance --out salaries.docx"
+        after_help = "Examples:\n  netguard honeytoken create --kind login --place web-3:/root/.netrc\n  netguard honeytoken create --kind document --place share:/finance --out salaries.docx"
     )]
     Create {
         /// Kind of secret

@@ -15,7 +15,7 @@ pub enum FeedCommand {
     Catalogue,
     /// Add a feed of the catalogue, a URL or a file, or replace the file of a feed
     #[command(
-        after_help = "Examples:\n  netguard-admin feeds add spamhaus-drop\n  netguard-admin feeds add partner https://partner.example/bad.txt --action block\n  netguard-admin feeds add mine drop.txt"
+        after_help = "Examples:\n  netguard feeds add spamhaus-drop\n  netguard feeds add partner https://partner.example/bad.txt --action block\n  netguard feeds add mine drop.txt"
     )]
     Add {
         /// The name of the feed, such as spamhaus-drop

@@ -11,7 +11,7 @@ pub enum ClusterCommand {
     Status,
     /// Add a coordinator that has run `netguard-coordinator join`
     #[command(
-        after_help = "Example, after `netguard-coordinator join` printed the id 2:\n  netguard-admin coordinators add 2 10.0.0.2:7444 10.0.0.2:7443"
+        after_help = "Example, after `netguard coordinator join` printed the id 2:\n  netguard coordinators add 2 10.0.0.2:7444 10.0.0.2:7443"
     )]
     Add {
         /// The id that `netguard-coordinator join` printed
@@ -23,7 +23,7 @@ pub enum ClusterCommand {
     },
     /// Replace a dead coordinator with one that has joined, in one step
     #[command(
-        after_help = "Example, after coordinator 3 was lost and `netguard-coordinator join` printed the id 4:\n  netguard-admin coordinators replace 3 4 10.0.0.4:7444 10.0.0.4:7443\n\nThe old one stays a member until the new one has all data. Its id is never accepted again."
+        after_help = "Example, after coordinator 3 was lost and `netguard coordinator join` printed the id 4:\n  netguard coordinators replace 3 4 10.0.0.4:7444 10.0.0.4:7443\n\nThe old one stays a member until the new one has all data. Its id is never accepted again."
     )]
     Replace {
         /// Id of the dead coordinator, as `coordinators status` shows it
@@ -76,7 +76,7 @@ pub struct BackupArgs {
 pub enum TokenCommand {
     /// Create a token, and print the command with which a host joins
     #[command(
-        after_help = "Examples:\n  netguard-admin token create\n  netguard-admin token create --uses 50 --ttl 1d\n  netguard-admin token create --role coordinator\n  netguard-admin token create --role responder --name web-17 --ttl 10m"
+        after_help = "Examples:\n  netguard token create\n  netguard token create --uses 50 --ttl 1d\n  netguard token create --role coordinator\n  netguard token create --role responder --name web-17 --ttl 10m"
     )]
     Create {
         /// Role of the new host; `host` is a sensor and a responder
@@ -131,7 +131,7 @@ pub enum RegistryCommand {
     },
     /// Confirm the networks to which a sensor says it is connected
     #[command(
-        after_help = "Examples:\n  netguard-admin agents accept-networks web-1\n  netguard-admin agents accept-networks web-1 172.16.0.0/12   # includes containers added there later"
+        after_help = "Examples:\n  netguard agents accept-networks web-1\n  netguard agents accept-networks web-1 172.16.0.0/12   # includes containers added there later"
     )]
     AcceptNetworks {
         /// Name of the sensor, as `sensors` shows it
@@ -161,7 +161,7 @@ pub enum AdminCommand {
     },
     /// Revoke an admin permanently: the certificate is rejected from now on
     #[command(
-        after_help = "Example:\n  netguard-admin admins revoke alice --role admin:operator --reason 'notebook stolen'"
+        after_help = "Example:\n  netguard admins revoke alice --role admin:operator --reason 'notebook stolen'"
     )]
     Revoke {
         /// Name in the certificate, as the audit trail shows it
@@ -178,7 +178,7 @@ pub enum AdminCommand {
 #[derive(Debug, Subcommand)]
 pub enum BouncerCommand {
     /// Create a bouncer and print its API key, which is shown only once
-    #[command(after_help = "Example:\n  netguard-admin bouncers add web-17")]
+    #[command(after_help = "Example:\n  netguard bouncers add web-17")]
     Add {
         /// Name of the bouncer in `bouncers list` and in the audit trail
         name: String,

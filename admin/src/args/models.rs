@@ -22,7 +22,7 @@ pub enum ModelCommand {
         wait: bool,
     },
     /// Let a version raise alerts. To take a version back, activate an earlier one
-    #[command(after_help = "Example:\n  netguard-admin models activate 3 --preview")]
+    #[command(after_help = "Example:\n  netguard models activate 3 --preview")]
     Activate {
         /// Its number, as `models list` shows it
         version: u64,
@@ -47,7 +47,7 @@ pub struct QualityArgs {
 #[derive(Debug, Subcommand)]
 pub enum QualityCommand {
     /// Store a run of the lab beside today's figures, marked as a lab result
-    #[command(after_help = "Example:\n  netguard-admin quality import evaluation.json")]
+    #[command(after_help = "Example:\n  netguard quality import evaluation.json")]
     Import {
         /// The output of `netguard-lab evaluate --json`, or - for standard input
         file: PathBuf,

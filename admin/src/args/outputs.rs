@@ -29,7 +29,7 @@ pub enum OutputCommand {
     },
     /// Send all events since a time to an output again, for instance to fill a new target
     #[command(
-        after_help = "Example:\n  netguard-admin outputs replay search --since 2d\n\nAn event has the same id each time, so targets can recognise one that they got before. New events follow after the old ones."
+        after_help = "Example:\n  netguard outputs replay search --since 2d\n\nAn event has the same id each time, so targets can recognise one that they got before. New events follow after the old ones."
     )]
     Replay {
         /// Name of the output, as `list` shows it

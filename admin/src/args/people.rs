@@ -29,7 +29,7 @@ impl PersonRole {
 pub enum PeopleCommand {
     /// Add a person, and print a link with which they sign in once and choose a password
     #[command(
-        after_help = "Example:\n  netguard-admin people add alice --role owner\n\nPass the link on where others cannot read it: the first person to open it is signed in. People with an account at your OpenID Connect provider need no link, see `sign_in` in the coordinators' configuration."
+        after_help = "Example:\n  netguard people add alice --role owner\n\nPass the link on where others cannot read it: the first person to open it is signed in. People with an account at your OpenID Connect provider need no link, see `sign_in` in the coordinators' configuration."
     )]
     Add {
         /// Name for signing in, and in the audit trail
@@ -90,7 +90,7 @@ pub enum PeopleCommand {
 pub enum ApiTokenCommand {
     /// Create a token, which is shown only once
     #[command(
-        after_help = "Example:\n  netguard-admin api-tokens create backup --person alice --role viewer --ttl 30d\n\nPrograms send it as `Authorization: Bearer TOKEN` to the console's REST API."
+        after_help = "Example:\n  netguard api-tokens create backup --person alice --role viewer --ttl 30d\n\nPrograms send it as `Authorization: Bearer TOKEN` to the console's REST API."
     )]
     Create {
         /// Name of the token, unique among those of the person

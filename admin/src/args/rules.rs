@@ -15,7 +15,7 @@ pub enum PolicyCommand {
     },
     /// Replace the policy, or change only its mode
     #[command(
-        after_help = "Examples:\n  netguard-admin policy apply --mode enforce\n  netguard-admin policy show > policy.yaml; $EDITOR policy.yaml; netguard-admin policy apply policy.yaml"
+        after_help = "Examples:\n  netguard policy apply --mode enforce\n  netguard policy show > policy.yaml; $EDITOR policy.yaml; netguard policy apply policy.yaml"
     )]
     Apply {
         /// Policy in YAML; `-` for standard input
@@ -33,7 +33,7 @@ pub enum PolicyCommand {
     },
     /// Change single settings
     #[command(
-        after_help = "Examples:\n  netguard-admin policy set mode=enforce\n  netguard-admin policy set kinds.port_scan.threshold=30 kinds.port_scan.mode=simulate"
+        after_help = "Examples:\n  netguard policy set mode=enforce\n  netguard policy set kinds.port_scan.threshold=30 kinds.port_scan.mode=simulate"
     )]
     Set {
         /// Settings to change, as setting=value
@@ -50,7 +50,7 @@ pub enum PolicyCommand {
     },
     /// Show which decisions another policy would and would not make, without applying it
     #[command(
-        after_help = "Examples:\n  netguard-admin policy test policy.yaml\n  netguard-admin policy test --set kinds.port_scan.threshold=30 --since 24h\n  netguard-admin policy test policy.yaml --capture incident.pcap\n\nWithout --since, the policy is tested on the evidence that coordinators have in memory. They archive evidence for a day (evidence_archive in their configuration). A capture is read by netguard-sensor on this host."
+        after_help = "Examples:\n  netguard policy test policy.yaml\n  netguard policy test --set kinds.port_scan.threshold=30 --since 24h\n  netguard policy test policy.yaml --capture incident.pcap\n\nWithout --since, the policy is tested on the evidence that coordinators have in memory. They archive evidence for a day (evidence_archive in their configuration). A capture is read by netguard-sensor on this host."
     )]
     Test {
         /// Policy in YAML; `-` for standard input [default: the current policy]
@@ -90,7 +90,7 @@ pub enum PolicyCommand {
 pub enum AllowlistCommand {
     /// Exempt an address, prefix or DNS name from blocking, and lift what blocks it now
     #[command(
-        after_help = "Examples:\n  netguard-admin allowlist add 198.51.100.0/24 --reason 'office' --ttl 30d\n  netguard-admin allowlist add --from allowlist.json   # saved with `-o json allowlist list`"
+        after_help = "Examples:\n  netguard allowlist add 198.51.100.0/24 --reason 'office' --ttl 30d\n  netguard allowlist add --from allowlist.json   # saved with `-o json allowlist list`"
     )]
     Add {
         /// Address, prefix, or a DNS name whose addresses are followed
@@ -139,7 +139,7 @@ pub enum RolloutCommand {
         id: u64,
     },
     /// Enforce the decisions of a rollout on all hosts now
-    #[command(after_help = "Example:\n  netguard-admin rollouts promote 7 --reason 'checked by hand'")]
+    #[command(after_help = "Example:\n  netguard rollouts promote 7 --reason 'checked by hand'")]
     Promote {
         /// Its id, as `rollouts list` shows it
         id: u64,

@@ -6,7 +6,7 @@ use clap::Subcommand;
 pub enum SuspectCommand {
     /// Mark a peer as expected, which takes its entries from the list and ends their alert
     #[command(
-        after_help = "Examples:\n  netguard-admin suspects expect 203.0.113.9:7000 --reason 'licence server'\n  netguard-admin suspects expect scan --host audit-1 --owner crawler.service\n  netguard-admin suspects expect first-day --host web-2"
+        after_help = "Examples:\n  netguard suspects expect 203.0.113.9:7000 --reason 'licence server'\n  netguard suspects expect scan --host audit-1 --owner crawler.service\n  netguard suspects expect first-day --host web-2"
     )]
     Expect {
         /// IP address or DNS name, with or without a port; a kind of sign such as scan or mail; or first-day for the present entries of a host's first day
@@ -19,7 +19,7 @@ pub enum SuspectCommand {
         reason: String,
     },
     /// Let the signs of an expected peer count again
-    #[command(after_help = "Example:\n  netguard-admin suspects unexpect 203.0.113.9:7000")]
+    #[command(after_help = "Example:\n  netguard suspects unexpect 203.0.113.9:7000")]
     Unexpect {
         /// Peer as `suspects` lists it
         peer: String,

@@ -62,7 +62,7 @@ impl View for AccessOverview {
         let sections = [
             (
                 rules.len() + sites.len() == 0,
-                "the policy has no access rules and no sites: `netguard-admin access --help` has examples"
+                "the policy has no access rules and no sites: `netguard access --help` has examples"
                     .to_owned(),
             ),
             (rules.len() > 0, table(["RULE", "MODE", "HOSTS", "MATCHED", "EFFECT"], rules)),

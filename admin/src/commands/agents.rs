@@ -297,7 +297,7 @@ pub(super) async fn list(
         }
     }
     if *total == 0 && needs_exact_name {
-        output.remark("no host matches. A misspelt value matches none either: compare it with `netguard-admin status` and `hosts`");
+        output.remark("no host matches. A misspelt value matches none either: compare it with `netguard status` and `hosts`");
     }
     if let Some(limit) = limit.filter(|_| !next_page.is_empty()) {
         output.remark(&format!(

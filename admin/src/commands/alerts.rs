@@ -82,15 +82,12 @@ impl View for AlertDetails {
         let remedy = Problem::of_kind(&alert.kind).map(|problem| ("what to do", problem.remedy.to_owned()));
         let remedy = remedy.or_else(|| {
             if let (Some(host), "compromised") = (&alert.host, alert.kind.as_str()) {
-                return Some((
-                    "what to do",
-                    format!("`netguard-admin suspects --host {host}` shows all signs"),
-                ));
+                return Some(("what to do", format!("`netguard suspects --host {host}` shows all signs")));
             }
             let host = alert.host.as_ref().filter(|_| alert.kind == "intel")?;
             Some((
                 "what to do",
-                format!("this is the newest match; `netguard-admin report --host {host}` lists all"),
+                format!("this is the newest match; `netguard report --host {host}` lists all"),
             ))
         });
         let details = [

@@ -74,7 +74,7 @@ pub(super) async fn execute(
             let is_url = |text: &&String| matches!(Indicator::parse(text), Some(Indicator::Url(_)));
             if let Some(name) = prefix.iter().find(is_url) {
                 return Err(Failure::usage(format!(
-                    "{name:?} is not an address, prefix or DNS name. To except it from a feed, use `netguard-admin feeds set FEED --except`"
+                    "{name:?} is not an address, prefix or DNS name. To except it from a feed, use `netguard feeds set FEED --except`"
                 )));
             }
             prefix.iter().try_for_each(|prefix| check_entry(prefix))?;

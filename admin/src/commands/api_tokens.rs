@@ -29,7 +29,7 @@ impl View for ApiTokens {
 }
 
 impl View for NewApiToken {
-    /// Returns only the token, so that `$(netguard-admin api-tokens create …)` works.
+    /// Returns only the token, so that `$(netguard api-tokens create …)` works.
     fn text(&self, _: u64) -> String {
         crate::escape::one_line(&self.token).into_owned()
     }

@@ -47,7 +47,7 @@ fn progress(rotation: &AuthorityRotation) -> String {
         lines.push(format!("waits for {}", rotation.named.join(", ")));
     }
     if let more @ 1.. = (rotation.unrenewed as usize).saturating_sub(rotation.named.len()) {
-        lines.push(format!("and for {more} more: `netguard-admin hosts --state unrenewed` lists the hosts"));
+        lines.push(format!("and for {more} more: `netguard hosts --state unrenewed` lists the hosts"));
     }
     if !rotation.bouncers.is_empty() {
         lines.push(format!(

@@ -14,7 +14,7 @@ use netguard_proto::{
 };
 
 impl View for NewBouncer {
-    /// Returns only the key, so that `$(netguard-admin bouncers add …)` works.
+    /// Returns only the key, so that `$(netguard bouncers add …)` works.
     fn text(&self, _: u64) -> String {
         crate::escape::one_line(&self.key).into_owned()
     }

@@ -167,6 +167,6 @@ impl View for Pauses {
         let rows =
             self.pauses.iter().cloned().map(|it| [it.sensor, time_left(it.until_us, now), it.by, it.reason]);
         let rows = table(["PAUSED SENSOR", "LEFT", "BY", "REASON"], rows);
-        format!("{rows}\n\nTo end a pause now: `netguard-admin capture start SENSOR`")
+        format!("{rows}\n\nTo end a pause now: `netguard capture start SENSOR`")
     }
 }

@@ -23,7 +23,7 @@ fn versions(coordinators: &Coordinators) -> String {
     match coordinators.common_version {
         Some(common) if common > coordinators.version => format!(
             "{in_use}; all coordinators support version {common}, which is enabled after an hour, or at once with \
-             `netguard-admin coordinators upgrade`"
+             `netguard coordinators upgrade`"
         ),
         _ => in_use,
     }

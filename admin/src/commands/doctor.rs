@@ -137,7 +137,7 @@ fn check_lists(now: Timestamp, found: &mut Findings) {
         Grade::Notice,
         "built-in lists",
         text,
-        "upgrade NetGuard, or follow a list with `netguard-admin feeds add NAME`",
+        "upgrade NetGuard, or follow a list with `netguard feeds add NAME`",
     );
 }
 
@@ -148,7 +148,7 @@ fn check_identity(identity: &Identity, now: SystemTime, found: &mut Findings) {
             format!("{} is valid for another {}", identity.spiffe, moment::format_duration(left)),
         ),
         Err(_) => {
-            let remedy = "run `netguard-coordinator issue-admin` on a coordinator for a new certificate";
+            let remedy = "run `netguard coordinator issue-admin` on a coordinator for a new certificate";
             found.add(Grade::Fault, "your identity", format!("{} has expired", identity.spiffe), remedy);
         }
     }
@@ -254,10 +254,10 @@ fn check_agents(role: &str, agents: &[v1::Agent], now: u64, found: &mut Findings
     add_matching(
         Grade::Fault,
         "their evidence is ignored, since it was malformed or about other networks than theirs",
-        "`netguard-admin sensors` shows the details",
+        "`netguard sensors` shows the details",
         &|agent| !agent.quarantined_for.is_empty(),
     );
-    let next_step = format!("`netguard-admin {role}s` shows the cause");
+    let next_step = format!("`netguard {role}s` shows the cause");
     add_matching(Grade::Warning, "they report a problem", &next_step, &|agent| !agent.conditions.is_empty());
 }
 

@@ -44,7 +44,7 @@ fn facts(explained: &ExplainedDecision, now: u64) -> String {
         (true, false) if decision.held_by_rollout > 0 => "enforced on its canaries only",
         (true, false) => "enforced",
     };
-    let sessions = format!("netguard-admin decoys sessions --source {}", decision.target);
+    let sessions = format!("netguard decoys sessions --source {}", decision.target);
     pairs(&[
         ("decision", decision.id.clone()),
         ("action", format!("{} {}", decision.verb, decision.target_text())),

@@ -91,8 +91,7 @@ async fn create_in(
     let written = create(request, cluster).await.and_then(|new| {
         let Err(error) = file.write_all(&new.content).and_then(|()| file.sync_all()) else { return Ok(new) };
         let id = new.created.unwrap_or_default().id;
-        let text =
-            format!("{shown}: {error}; the secret is lost: run `netguard-admin honeytoken revoke {id}`");
+        let text = format!("{shown}: {error}; the secret is lost: run `netguard honeytoken revoke {id}`");
         Err(Failure::Output(io::Error::other(text)))
     });
     written.inspect_err(|_| drop(fs::remove_file(path)))
@@ -108,7 +107,8 @@ impl View for NewHoneytoken {
 impl View for Honeytokens {
     fn text(&self, now: u64) -> String {
         if self.honeytokens.is_empty() {
-            return "There is no honeytoken yet: `netguard-admin honeytoken create --kind login --place HOST:PATH`".to_owned();
+            return "There is no honeytoken yet: `netguard honeytoken create --kind login --place HOST:PATH`"
+                .to_owned();
         }
         let rows = self.honeytokens.iter().cloned().map(|it| {
             let used = if it.last_used_us == 0 { "never".to_owned() } else { ago(it.last_used_us, now) };

@@ -101,9 +101,7 @@ fn describe(imported: &ImportResult, note: &str) -> String {
         imported.read, imported.made, imported.prolonged, imported.unchanged, imported.refused
     );
     let rollout = |id| {
-        format!(
-            "\nrollout {id} enforces them on a few hosts first: `netguard-admin rollouts wait {id}` follows it"
-        )
+        format!("\nrollout {id} enforces them on a few hosts first: `netguard rollouts wait {id}` follows it")
     };
     let rollouts: String = imported.rollouts.iter().map(rollout).collect();
     counts
@@ -161,7 +159,7 @@ pub(super) async fn import(
     if imported.without_room > 0 {
         return Err(Failure::Refused(format!(
             "the list {} cut: there is no room for {} of its entries; import a shorter list, or lift other decisions \
-             with `netguard-admin unblock`",
+             with `netguard unblock`",
             if imported.dry_run { "would be" } else { "was" },
             imported.without_room
         )));

@@ -64,7 +64,7 @@ fn find(models: &Models, version: Option<u64>) -> Result<&ModelVersion, Failure>
     let found = models.versions.iter().find(|it| version.is_none_or(|version| version == it.version));
     found.ok_or_else(|| {
         Failure::Refused(match version {
-            Some(version) => format!("there is no version {version}: `netguard-admin models` lists them"),
+            Some(version) => format!("there is no version {version}: `netguard models` lists them"),
             None => format!("there is no version yet, and the state is {}: {}", models.state, models.next),
         })
     })
@@ -102,7 +102,7 @@ impl View for Models {
         });
         let versions = table(["VERSION", "STATE", "TRAINED", "AUC", "SIMPLE RULE", "WHY"], rows);
         format!(
-            "{state}\n\n{versions}\n\nAUC: 1 is perfect, 0.5 is chance. For all figures: `netguard-admin models show VERSION`"
+            "{state}\n\n{versions}\n\nAUC: 1 is perfect, 0.5 is chance. For all figures: `netguard models show VERSION`"
         )
     }
 }
@@ -117,7 +117,7 @@ impl View for ModelVersion {
         ];
         facts.extend(self.facts());
         if self.state == "ready" {
-            facts.push(("Next", format!("netguard-admin models activate {}", self.version)));
+            facts.push(("Next", format!("netguard models activate {}", self.version)));
         }
         if self.figures.is_empty() {
             return pairs(&facts);
@@ -131,7 +131,7 @@ impl View for ModelVersion {
 impl View for Drift {
     fn text(&self, now: u64) -> String {
         let Some(drift) = &self.drift else {
-            return "Nothing was compared yet: that takes an active version, and newer samples. See `netguard-admin models`.".to_owned();
+            return "Nothing was compared yet: that takes an active version, and newer samples. See `netguard models`.".to_owned();
         };
         let rows = drift.measures.iter().map(|it| {
             let drifted = if it.index >= drift.limit { "yes" } else { "no" };

@@ -44,7 +44,7 @@ impl View for People {
 }
 
 impl View for ChangedPerson {
-    /// Returns only the link, if there is one, so that `$(netguard-admin people add …)` works.
+    /// Returns only the link, if there is one, so that `$(netguard people add …)` works.
     fn text(&self, _: u64) -> String {
         let text = match (self.link.as_str(), self.link_url.as_str()) {
             ("", _) => self.outcome.clone(),

@@ -105,7 +105,7 @@ impl View for Quality {
             } else {
                 "Measures without cases are absent"
             };
-            sections.push(format!("{absent}. Cases are decisions, sessions at decoys, and alerts that you resolve:\n  netguard-admin alerts resolve ID --as real --technique T1110"));
+            sections.push(format!("{absent}. Cases are decisions, sessions at decoys, and alerts that you resolve:\n  netguard alerts resolve ID --as real --technique T1110"));
         }
         sections.join("\n\n")
     }

@@ -97,7 +97,7 @@ async fn wait(id: u64, cluster: &mut Cluster) -> Result<Rollouts, Failure> {
         found.rollouts.retain(|rollout| rollout.id == id);
         let Some(rollout) = found.rollouts.first() else {
             return Err(Failure::Refused(format!(
-                "there is no rollout {id}: `netguard-admin rollouts` lists them"
+                "there is no rollout {id}: `netguard rollouts` lists them"
             )));
         };
         if rollout.state != RolloutState::Canary.name() {

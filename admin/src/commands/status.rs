@@ -35,7 +35,7 @@ fn describe_logs(logs: &[HostLog]) -> String {
         })
         .collect();
     if read.len() > names.len() {
-        names.push(format!("{} more (all: `netguard-admin -o json status`)", read.len() - names.len()));
+        names.push(format!("{} more (all: `netguard -o json status`)", read.len() - names.len()));
     }
     names.join(", ")
 }
@@ -72,7 +72,7 @@ impl View for Status {
             .chain(self.notices.iter().map(|notice| format!("\n  - {notice}")))
             .collect();
         let mode = if self.mode == "simulate" {
-            "simulate: automatic decisions are shown, not enforced (to enforce them: netguard-admin enforce)"
+            "simulate: automatic decisions are shown, not enforced (to enforce them: netguard enforce)"
                 .to_owned()
         } else {
             self.mode.clone()
@@ -85,7 +85,7 @@ impl View for Status {
         let rollouts = if self.rollouts == 0 {
             String::new()
         } else {
-            format!("{} in progress on their canaries (netguard-admin rollouts)", self.rollouts)
+            format!("{} in progress on their canaries (netguard rollouts)", self.rollouts)
         };
         let if_known = |counts: String| {
             if self.leader.is_some() { counts } else { "unknown without a leader".to_owned() }

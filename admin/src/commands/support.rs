@@ -98,7 +98,7 @@ async fn fill(directory: &Path, cluster: &mut Cluster) -> Result<(), Failure> {
             write(directory, &name, &settings::without_secrets(&text))?;
         }
     }
-    let mut versions = format!("netguard-admin {}\n", env!("CARGO_PKG_VERSION"));
+    let mut versions = format!("netguard {}\n", env!("CARGO_PKG_VERSION"));
     for program in [
         "netguard",
         "netguard-coordinator",

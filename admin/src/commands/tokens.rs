@@ -14,7 +14,7 @@ use netguard_proto::{
 };
 
 impl View for NewToken {
-    /// Returns only the token, so that `$(netguard-admin token create …)` works.
+    /// Returns only the token, so that `$(netguard token create …)` works.
     fn text(&self, _: u64) -> String {
         crate::escape::one_line(&self.token).into_owned()
     }

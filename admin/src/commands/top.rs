@@ -54,7 +54,7 @@ pub(super) async fn run(once: bool, cluster: &mut Cluster, output: &mut Output<'
     let has_terminal = stdin().is_terminal() && stdout().is_terminal();
     if !once && !has_terminal {
         return Err(Failure::usage(
-            "`top` needs a terminal: use `netguard-admin top --once` to print the view once, or `netguard-admin status` for a summary",
+            "`top` needs a terminal: use `netguard top --once` to print the view once, or `netguard status` for a summary",
         ));
     }
     // A wrong address or identity fails here, instead of showing an empty screen.

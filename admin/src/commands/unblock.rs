@@ -50,7 +50,7 @@ pub(super) async fn lift_selected(
         output.remark("no decision matches, so there is nothing to lift");
         if filter.sensor.is_some() {
             output.remark(if is_unknown {
-                "a misspelt sensor matches nothing either: check its name with `netguard-admin sensors`"
+                "a misspelt sensor matches nothing either: check its name with `netguard sensors`"
             } else {
                 "a decision stays if it has further reasons, or if another sensor gave most of its evidence"
             });

@@ -97,7 +97,7 @@ async fn an_import_names_its_rollout_and_waiting_fails_if_that_is_reverted() {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, "192.0.2.7\n").unwrap();
     let (_, text, _) = run(&[&fake.address], &["import", file.path().to_str().unwrap()]).await;
-    assert!(text.contains("`netguard-admin rollouts wait 7`"), "{text}");
+    assert!(text.contains("`netguard rollouts wait 7`"), "{text}");
     let (code, text, _) = run(&[&fake.address], &["rollouts", "wait", "7"]).await;
     assert!(code == 1 && text.contains("reverted"), "{text}");
 }

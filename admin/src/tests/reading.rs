@@ -10,9 +10,9 @@ async fn the_status_is_shown_in_every_format() {
     assert_eq!(code, 0);
     for part in [
         "prod (version 1.2.3): 2 problems",
-        "! 1 of 4 sensors are not connected: `netguard-admin sensors` shows which",
+        "! 1 of 4 sensors are not connected: `netguard sensors` shows which",
         "! no responder has joined yet",
-        "netguard-admin enforce",
+        "netguard enforce",
         "coordinator 2, term 7",
         "3 of 4 connected",
         "1 of 1 live",

@@ -167,7 +167,7 @@ fn sign_in_page(options: &SignInOptions, name: &str, next: &str, refusal: Option
             p.provider { a.button href=(link("/ui/oidc", &[("next", next)])) { "Sign in with " (text(&options.oidc_name)) } }
         }
         p.hint {
-            "No account yet? An owner creates one with " (crate::parts::prose("`netguard-admin people add NAME --role viewer`"))
+            "No account yet? An owner creates one with " (crate::parts::prose("`netguard people add NAME --role viewer`"))
             ", which prints a link for you."
         }
     })

@@ -11,7 +11,6 @@ use crate::{
     untrusted::{sentence, text},
 };
 use maud::{Markup, PreEscaped, html};
-use netguard_client::program_names::for_reader;
 
 const SEARCH: &str = "Address, host or word";
 
@@ -50,7 +49,7 @@ pub(crate) fn head(title: &Markup, controls: &Markup) -> Markup {
 /// Returns a sentence of the cluster, in which commands and settings are between backticks.
 pub(crate) fn prose(words: &str) -> Markup {
     html! {
-        @for (number, piece) in for_reader(words).split('`').enumerate() {
+        @for (number, piece) in words.split('`').enumerate() {
             @if number % 2 == 1 { code { (sentence(piece)) } } @else if !piece.is_empty() { (sentence(piece)) }
         }
     }

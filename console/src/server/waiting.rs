@@ -101,7 +101,7 @@ fn explain(waiting: Waiting) -> Markup {
                     "console. Open this page again then."
                 }
                 p {
-                    "To enable it now, run " code { "netguard-admin coordinators upgrade" }
+                    "To enable it now, run " code { "netguard coordinators upgrade" }
                     ". After that, no coordinator can go back to the old version."
                 }
             }
@@ -156,7 +156,7 @@ mod tests {
             }
             let shown = page.get("/ui/").await;
             assert_eq!((shown.status.as_u16(), shown.header("retry-after")), (503, "10"));
-            assert!(shown.text().contains("netguard-admin coordinators upgrade"), "{}", shown.text());
+            assert!(shown.text().contains("netguard coordinators upgrade"), "{}", shown.text());
             assert!(shown.header("content-security-policy").contains("default-src 'none'"));
             assert_eq!(page.get("/ui/assets/console.css").await.status, 200);
             let called = page.get("/api/v1/status").await;

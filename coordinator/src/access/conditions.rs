@@ -43,12 +43,12 @@ pub(super) fn of_ledger(ledger: &Ledger) -> Vec<ComponentCondition> {
         let what = match PublishedList::named(name) {
             Some(list) if list.addresses.is_empty() => format!(
                 "it has no built-in addresses, since anybody can rent some of them: put the ranges from which this CDN \
-                 reaches you into a file, run `netguard-admin feeds add {name} FILE --action list`, and renew the lines of \
-                 `netguard-admin proxy-config`"
+                 reaches you into a file, run `netguard feeds add {name} FILE --action list`, and renew the lines of \
+                 `netguard proxy-config`"
             ),
             Some(list) if list.age_in_days(now()) > Some(OLD_COPY_DAYS) => {
                 format!(
-                    "its built-in copy is older than a year: `netguard-admin feeds add {name}` keeps it current"
+                    "its built-in copy is older than a year: `netguard feeds add {name}` keeps it current"
                 )
             }
             _ => continue,
@@ -155,7 +155,7 @@ pub(crate) fn advise_on_crawlers(ledger: &Ledger, rule: &AccessRule, days: u64) 
     let first = old.first()?;
     Some(format!(
         "a rule by location refuses search engines at addresses that are newer than the built-in lists: add {} as feeds, as in \
-         `netguard-admin feeds add {first}`, and name them in `trusted.crawlers`",
+         `netguard feeds add {first}`, and name them in `trusted.crawlers`",
         old.join(", ")
     ))
 }

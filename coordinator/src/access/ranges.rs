@@ -117,7 +117,7 @@ impl Lookup {
                     report(
                         &source.to_string(),
                         format!(
-                            "the new database changes more than a tenth of its addresses, so the old ones stay: if that is right, run `netguard-admin access accept {source}`"
+                            "the new database changes more than a tenth of its addresses, so the old ones stay: if that is right, run `netguard access accept {source}`"
                         ),
                     );
                 }

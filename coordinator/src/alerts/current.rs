@@ -200,7 +200,7 @@ fn agent_state(row: &Agent, status: Option<&AgentStatus>, now: Timestamp) -> Age
     let is_effective = |status: &AgentStatus| {
         status.not_effective.is_empty() && (status.digest_equal || row.role != Role::Responder)
     };
-    // A host whose last certificate has expired was probably removed, and `netguard-admin status` counts it as
+    // A host whose last certificate has expired was probably removed, and `netguard status` counts it as
     // gone.
     let last_seen = if row.has_expired(now) { Some(now) } else { status.and_then(|it| known(it.last_seen)) };
     AgentState {

@@ -97,7 +97,7 @@ pub(super) fn conditions(
             .iter()
             .find(|host| !alerts.about(kind, &Concern::Host((**host).clone())).is_some_and(is_known))?;
         let summary = format!(
-            "{} of the hosts, such as {example}: {} (`netguard-admin hosts --problem {kind}`)",
+            "{} of the hosts, such as {example}: {} (`netguard hosts --problem {kind}`)",
             hosts.len(),
             meaning(kind)
         );

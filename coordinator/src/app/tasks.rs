@@ -123,7 +123,7 @@ pub(super) async fn track_cluster_contact(
     let (mut cluster, mut isolated) = (consensus.cluster(), consensus.isolated());
     if !node.first && cluster.borrow().addresses.is_empty() {
         tracing::info!(
-            "waiting to be added: unless `netguard join` has set it up, run `netguard-admin coordinators add {} {} {}`",
+            "waiting to be added: unless `netguard join` has set it up, run `netguard coordinators add {} {} {}`",
             node.node_id,
             node.advertise_peers,
             node.advertise_agents

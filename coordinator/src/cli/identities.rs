@@ -93,7 +93,7 @@ pub(super) struct IssueBouncerArgs {
     /// Data directory of a coordinator, which has the certificate authorities
     #[arg(long, env = "NETGUARD_DATA_DIR", default_value = DEFAULT_DATA_DIR)]
     pub(super) data_dir: PathBuf,
-    /// Name of the bouncer, as given to `netguard-admin bouncers add`
+    /// Name of the bouncer, as given to `netguard bouncers add`
     #[arg(long)]
     name: String,
     /// Directory for key.pem, cert.pem and ca.pem
@@ -126,8 +126,8 @@ pub(super) fn init(args: InitArgs) -> anyhow::Result<()> {
     );
     say!("\nNext:\n");
     say!("  netguard-coordinator run --data-dir {data}");
-    say!("  netguard-admin --server {} --identity {admin} status", init.advertise_agents);
-    say!("  netguard-admin --server {} --identity {admin} token create --role sensor", init.advertise_agents);
+    say!("  netguard --server {} --identity {admin} status", init.advertise_agents);
+    say!("  netguard --server {} --identity {admin} token create --role sensor", init.advertise_agents);
     Ok(())
 }
 
@@ -146,7 +146,7 @@ pub(super) async fn join(args: JoinArgs) -> anyhow::Result<()> {
     say!("This host is enrolled as coordinator {} of cluster {}.\n\nNext:\n", node.node_id, node.cluster);
     say!("  netguard-coordinator run --data-dir {}", join.data_dir.display());
     say!(
-        "  netguard-admin --server {} --identity DIR coordinators add {} {} {}",
+        "  netguard --server {} --identity DIR coordinators add {} {} {}",
         join.server,
         node.node_id,
         node.advertise_peers,
@@ -183,7 +183,7 @@ pub(super) fn issue_bouncer(args: &IssueBouncerArgs) -> anyhow::Result<()> {
         "In the bouncer's settings: ca_cert_path: {out}/ca.pem, cert_path: {out}/cert.pem, key_path: {out}/key.pem"
     );
     say!(
-        "The certificate is accepted while the cluster has a bouncer of this name: `netguard-admin bouncers add {name}` adds it, `bouncers delete {name}` removes it"
+        "The certificate is accepted while the cluster has a bouncer of this name: `netguard bouncers add {name}` adds it, `bouncers delete {name}` removes it"
     );
     Ok(())
 }

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 #[derive(Debug, Args)]
 pub(super) struct RecoverArgs {
-    /// Data directory of a stopped coordinator, or a file of `netguard-admin backup`. NETGUARD_KEY_FILE names the key of an
+    /// Data directory of a stopped coordinator, or a file of `netguard backup`. NETGUARD_KEY_FILE names the key of an
     /// encrypted one [default: the data directory of this host's coordinator]
     #[arg(long, value_name = "DIR|FILE")]
     from: Option<PathBuf>,
@@ -100,7 +100,7 @@ pub(super) async fn execute(args: RecoverArgs) -> anyhow::Result<()> {
         say!("Next, start it, and then add other hosts:\n");
         say!("  netguard-coordinator run --data-dir {}", config.data_dir.display());
     }
-    say!("  netguard-admin --server {} token create --role coordinator", node.advertise_agents);
+    say!("  netguard --server {} token create --role coordinator", node.advertise_agents);
     say!("\n`netguard init` gives this host its other programs, and the alert channels of the backup.");
     Ok(())
 }

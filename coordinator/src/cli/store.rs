@@ -51,7 +51,7 @@ fn convert(args: &ConvertArgs) -> anyhow::Result<()> {
         node.node_id
     );
     say!(
-        "The old log is kept in {}. `netguard-coordinator store remove-old` removes it.\n",
+        "The old log is kept in {}. `netguard coordinator store remove-old` removes it.\n",
         old_log.display()
     );
     match config.store {

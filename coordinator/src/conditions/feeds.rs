@@ -18,7 +18,7 @@ pub(crate) fn of_feed(feed: &Feed, now: Timestamp) -> Option<HostCondition> {
     let (kind, what) = match feed.state(now) {
         FeedState::Failing => (FAILING, problem.clone()),
         FeedState::Held => {
-            ("feed.held", format!("{problem}: if that is right, run `netguard-admin feeds accept {name}`"))
+            ("feed.held", format!("{problem}: if that is right, run `netguard feeds accept {name}`"))
         }
         FeedState::Stale
             if now.since(feed.next_try.or(feed.tried_at).unwrap_or(feed.added_at)) > LONGEST_FETCH =>
@@ -31,7 +31,7 @@ pub(crate) fn of_feed(feed: &Feed, now: Timestamp) -> Option<HostCondition> {
             (
                 FAILING,
                 format!(
-                    "it was read as a threat feed, so networks are missing: run `netguard-admin feeds {command}`"
+                    "it was read as a threat feed, so networks are missing: run `netguard feeds {command}`"
                 ),
             )
         }

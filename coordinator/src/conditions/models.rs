@@ -6,13 +6,13 @@ use netguard_core::content::{MODEL, SHADOW_MODEL};
 use netguard_ledger::Ledger;
 
 const FAILING: &str = "models.failing";
-pub(crate) const NO_ROOM_FOR_MODELS: &str = "sensors get no models while other content is named `model` or `model.shadow`, or fills the list: see `netguard-admin packs list`";
+pub(crate) const NO_ROOM_FOR_MODELS: &str = "sensors get no models while other content is named `model` or `model.shadow`, or fills the list: see `netguard packs list`";
 
 /// Returns why the newest version was not trained, or cannot be sent to sensors. Too few samples are no fault.
 pub(super) fn of_training(ledger: &Ledger) -> Option<HostCondition> {
     let newest = ledger.models().newest().filter(|_| !ledger.models().is_off)?;
     let what = match newest.has_failed {
-        true => format!("the training failed: {}; `netguard-admin models train` repeats it", newest.why),
+        true => format!("the training failed: {}; `netguard models train` repeats it", newest.why),
         false if !ledger.has_room_for_models() => NO_ROOM_FOR_MODELS.to_owned(),
         false => return None,
     };

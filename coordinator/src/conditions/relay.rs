@@ -47,11 +47,12 @@ pub(super) fn relay_conditions(ledger: &Ledger, now: Timestamp) -> Vec<HostCondi
         OutputActivity::Sending | OutputActivity::Waiting { .. } => None,
     });
     let failing = failing_channels(ledger.sent_messages(), now).into_iter().map(|channel| {
-        let what = format!("nobody gets its alerts: `netguard-admin alerts test {channel}` shows why");
+        let what = format!("nobody gets its alerts: `netguard alerts test {channel}` shows why");
         condition(format!("channel {channel}"), "channel.failing", what)
     });
     let unused = ledger.alert_routes().iter().filter(|route| selects_no_host(route, ledger)).map(|route| {
-        let what = "it gets no alerts, since no host has a name in its `hosts`: `netguard-admin sensors` lists the names";
+        let what =
+            "it gets no alerts, since no host has a name in its `hosts`: `netguard sensors` lists the names";
         condition(format!("channel {}", route.channel), "channel.failing", what.to_owned())
     });
     paused.chain(failing).chain(unused).collect()
@@ -180,7 +181,7 @@ mod tests {
         };
         let begin = Command::Alert(AlertCommand::Begin(message));
         let ledger = ledger(vec![(1_000, lease()), (1_000, begin), (1_050, lease()), (1_061, lease())]);
-        let failing = "channel mail: nobody gets its alerts: `netguard-admin alerts test mail` shows why";
+        let failing = "channel mail: nobody gets its alerts: `netguard alerts test mail` shows why";
         assert_eq!(shown(&ledger, 1_062), [failing]);
         assert!(shown(&ledger, 1_055).is_empty(), "it may only be slow");
         let missing = "relay: no relay is sending, so nobody is notified of alerts: start `netguard-relay`, and check its settings";

@@ -28,7 +28,7 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "only {stored} of the {needed} coordinators that are needed have stored it: check the others with \
-     `netguard-admin coordinators status`, and their disks"
+     `netguard coordinators status`, and their disks"
 )]
 pub(crate) struct NotReplicated {
     stored: usize,
@@ -68,7 +68,7 @@ pub(super) async fn keep_complete(hub: ContentHub) {
             tracing::warn!(
                 versions = hub.missing().len(),
                 "no live coordinator can send content for sensors that is missing here: check the others with \
-                 `netguard-admin coordinators status`; if none has it any more, add it again with `netguard-admin packs add`"
+                 `netguard coordinators status`; if none has it any more, add it again with `netguard packs add`"
             );
         }
         hub.remove_unused();

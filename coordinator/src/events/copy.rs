@@ -156,8 +156,9 @@ impl EventHub {
             // Nobody has read a new history, so no reader misses its earlier events.
             let event = (end.log != LogPosition::default()).then(|| {
                 let after = end.log.log_index;
-                let what =
-                    format!("changes of the ledger between log index {after} and {log_index}: see `netguard-admin audit`");
+                let what = format!(
+                    "changes of the ledger between log index {after} and {log_index}: see `netguard audit`"
+                );
                 Arc::new(EmittedEvent::lost(&what, None))
             });
             Some(Record { event, log_index, recorded_at: now() })

@@ -150,7 +150,7 @@ impl EventSender {
             let before = this.hub.shared.history.begins_at();
             let before = before.map(|at| format!(" and before {}", eve_time(at))).unwrap_or_default();
             let what = format!(
-                "events after log index {after}{before}, which coordinator {node} does not store any more: see `netguard-admin audit` for changes of the ledger"
+                "events after log index {after}{before}, which coordinator {node} does not store any more: see `netguard audit` for changes of the ledger"
             );
             this.send_lost(&what, None).await?;
         }

@@ -1,4 +1,4 @@
-//! Previews what another policy would decide, for `netguard-admin policy test`.
+//! Previews what another policy would decide, for `netguard policy test`.
 
 use crate::evidence::{archive::Replayed, judge_worker::JudgeHandle, preview_threads::PreviewError};
 use netguard_cluster::wall_clock::now;

@@ -38,7 +38,7 @@ pub(super) async fn follow_packs(consensus: Consensus, content: ContentHub, judg
         // This takes seconds for thousands of parsers, so judges do not wait for it.
         let checking = content.clone();
         if let Err(error) = tokio::task::spawn_blocking(move || check_packs(&used, &checking)).await {
-            tracing::error!(%error, "checking packs failed: `netguard-admin status` does not show what is off in them");
+            tracing::error!(%error, "checking packs failed: `netguard status` does not show what is off in them");
         }
         tokio::select! {
             changed = revision.changed() => if changed.is_err() { return },

@@ -75,8 +75,8 @@ pub(crate) fn plan(
     new.truncate(room);
     let problem = match wanted - new.len() {
         _ if is_paused => format!(
-            "a rollout of its blocks was reverted, so it makes no new ones: check `netguard-admin rollouts`, then run \
-             `netguard-admin feeds accept {name}`"
+            "a rollout of its blocks was reverted, so it makes no new ones: check `netguard rollouts`, then run \
+             `netguard feeds accept {name}`"
         ),
         0 => String::new(),
         beyond if lacks_memory => {

@@ -18,7 +18,7 @@ const REPORT_EVERY: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct FeedsConfig {
-    /// Feeds to add without `netguard-admin feeds add`. One that leaves this list is removed. The leader's list counts.
+    /// Feeds to add without `netguard feeds add`. One that leaves this list is removed. The leader's list counts.
     pub sources: Option<Vec<DeclaredFeed>>,
     /// The directory of the secrets that feeds name. The default is `/etc/netguard/feeds`.
     pub secrets: Option<PathBuf>,
@@ -28,7 +28,7 @@ pub struct FeedsConfig {
     pub ca_file: Option<PathBuf>,
 }
 
-/// A feed, with the options of `netguard-admin feeds add`.
+/// A feed, with the options of `netguard feeds add`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DeclaredFeed {

@@ -141,7 +141,7 @@ fn read_local(text: &str) -> Result<(NodeId, LocalPosition), InvalidCursor> {
 
 /// The text is not a cursor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("not a cursor: pass one that `netguard-admin watch` printed, or none to start from now")]
+#[error("not a cursor: pass one that `netguard watch` printed, or none to start from now")]
 pub struct InvalidCursor;
 
 #[cfg(test)]

@@ -124,9 +124,8 @@ impl Service {
         let fleet = self.shared.pipeline.agents().fleet(&self.shared.consensus).await;
         let websites = Websites::of(ledger.policy(), fleet.connected_as(Role::Responder));
         let open = websites.describe(websites.names(), Connection::Partly).filter(|_| may_pass);
-        let note = open.map(|sites| {
-            format!("through a CDN it may still reach {sites}: see `netguard-admin proxy-config`")
-        });
+        let note = open
+            .map(|sites| format!("through a CDN it may still reach {sites}: see `netguard proxy-config`"));
         (explain(&ledger, address, &websites), note)
     }
 
@@ -219,7 +218,8 @@ fn explain(ledger: &Ledger, address: IpAddr, websites: &Websites) -> Vec<Applyin
         let refused = Refused::by(rule, &policy.ranges, &exempt).ok()?;
         let is_refused = refused.at_websites.contains(address)
             || rule.closed_ports().iter().any(|it| refused.at(it.first).contains(address));
-        let is_reached = !rule.closed_ports().is_empty() || websites::of_rule(rule).any(|site| websites.state(site).queries());
+        let is_reached = !rule.closed_ports().is_empty()
+            || websites::of_rule(rule).any(|site| websites.state(site).queries());
         let refuses = is_reached && rule.mode == Mode::Enforce && rule.challenge.is_empty();
         let verb = match rule.mode {
             Mode::Enforce if refuses => "refuses",
@@ -234,8 +234,9 @@ fn explain(ledger: &Ledger, address: IpAddr, websites: &Websites) -> Vec<Applyin
             .unwrap_or_default();
         let limit = match websites.describe(websites::of_rule(rule), Connection::BlocksOnly) {
             _ if rule.mode != Mode::Enforce => String::new(),
-            Some(sites) => format!(", but is not known to hold at {sites}: see `netguard-admin access`"),
-            None => ", unless it is logged in to that host or another exception holds: see `netguard-admin access`".to_owned(),
+            Some(sites) => format!(", but is not known to hold at {sites}: see `netguard access`"),
+            None => ", unless it is logged in to that host or another exception holds: see `netguard access`"
+                .to_owned(),
         };
         let note = format!("the access rule {name} ({}) {verb} {address}{basis}{limit}", describe(rule));
         is_refused.then(|| ApplyingRule { name: name.clone(), refuses, note })

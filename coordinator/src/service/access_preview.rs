@@ -64,7 +64,7 @@ fn advice(name: &str, rule: &AccessRule) -> Vec<String> {
     }
     if rule.mode != Mode::Enforce {
         notes.push(format!(
-            "{name} only counts until you run `netguard-admin policy set access.{name}.mode=enforce`"
+            "{name} only counts until you run `netguard policy set access.{name}.mode=enforce`"
         ));
     }
     notes

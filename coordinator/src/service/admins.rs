@@ -72,7 +72,7 @@ impl Service {
             || self.ledger().admins().is_known(own.spiffe.role, &own.spiffe.id, &own.certificate.sha256);
         if refuses && !is_known {
             return Err(ServiceError::precondition(format!(
-                "your own certificate is unknown, so you would lose your access: `netguard-admin admins accept {} --role {}` comes first",
+                "your own certificate is unknown, so you would lose your access: `netguard admins accept {} --role {}` comes first",
                 own.spiffe.id, own.spiffe.role
             )));
         }

@@ -127,7 +127,7 @@ impl Service {
         }
         if role == Role::Coordinator && self.is_member(&id) {
             return Err(ServiceError::precondition(format!(
-                "coordinator {id} is still a member: `netguard-admin coordinators remove {id}` removes it and revokes its certificate"
+                "coordinator {id} is still a member: `netguard coordinators remove {id}` removes it and revokes its certificate"
             )));
         }
         let reason = convert::text("reason", reason)?;
@@ -141,7 +141,7 @@ impl Service {
                 Outcome::Unchanged => format!("{agent_name} is already revoked"),
                 _ if is_listed => format!("{agent_name} is revoked; its streams end within 5 s"),
                 _ => format!(
-                    "{agent_name} is revoked, BUT NO SUCH ADMIN WAS KNOWN: check the name and the role with `netguard-admin admins list`"
+                    "{agent_name} is revoked, BUT NO SUCH ADMIN WAS KNOWN: check the name and the role with `netguard admins list`"
                 ),
             })
             .await

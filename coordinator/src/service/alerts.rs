@@ -183,7 +183,7 @@ fn listed(ledger: &Ledger, alert: &Alert, now: Timestamp) -> v1::Alert {
 /// Returns one alert with the messages that each channel received.
 fn with_messages(ledger: &Ledger, id: AlertId, now: Timestamp) -> Result<v1::Alert, ServiceError> {
     let alert = ledger.alerts().get(id).ok_or_else(|| {
-        ServiceError::not_found(format!("there is no alert {id}: see `netguard-admin alerts list --all`"))
+        ServiceError::not_found(format!("there is no alert {id}: see `netguard alerts list --all`"))
     })?;
     let sent =
         ledger.sent_messages().channels_of(id).map(|(channel, sent)| write_alert_sent(id, channel, sent));

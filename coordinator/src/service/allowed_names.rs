@@ -45,7 +45,7 @@ impl Service {
         let mut written = self.writer("allowlist.add", by).commit_and_describe(command, describe).await?;
         written.notes.extend(listed.iter().map(|it| {
             format!(
-                "a feed lists this name: to end its alerts, use `netguard-admin feeds set {} --except`",
+                "a feed lists this name: to end its alerts, use `netguard feeds set {} --except`",
                 it.feed
             )
         }));

@@ -50,7 +50,7 @@ fn name_lifted_network(lifted: &Decision, allowed: Prefix) -> Option<String> {
     let network = lifted.target.source()?;
     (network.prefix_len() < allowed.prefix_len() && lifted.verb == Verb::Block && !lifted.is_simulated()).then(|| {
         format!(
-            "that ends the block of all of {network}: `netguard-admin block {network} --except-allowed` blocks the rest again"
+            "that ends the block of all of {network}: `netguard block {network} --except-allowed` blocks the rest again"
         )
     })
 }

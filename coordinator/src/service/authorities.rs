@@ -88,7 +88,7 @@ impl Service {
         let running = self.ledger().authorities().rotation().map(|rotation| rotation.step);
         if running.is_some_and(|step| !restarts || step != RotationStep::Distribute) {
             return Err(ServiceError::precondition(
-                "the authorities are being replaced already: `netguard-admin ca status` shows the progress",
+                "the authorities are being replaced already: `netguard ca status` shows the progress",
             ));
         }
         let shared = &self.shared;
@@ -107,7 +107,7 @@ impl Service {
         };
         if status.rotation.step != RotationStep::Renew || !status.coordinators.is_empty() {
             return Err(ServiceError::precondition(format!(
-                "not all coordinators use the new authorities yet: {:?} are missing. `netguard-admin coordinators remove` removes a dead one",
+                "not all coordinators use the new authorities yet: {:?} are missing. `netguard coordinators remove` removes a dead one",
                 status.coordinators
             )));
         }

@@ -45,7 +45,7 @@ impl PastView<'_> {
         if is_named && total == 0 {
             let id = text::escape_input(&id);
             return Err(ServiceError::not_found(format!(
-                "there is no campaign `{id}`: see `netguard-admin campaigns list`"
+                "there is no campaign `{id}`: see `netguard campaigns list`"
             )));
         }
         let note = note_limit("decisions are grouped into campaigns", kept.dropped_until(), period);

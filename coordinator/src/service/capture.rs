@@ -73,7 +73,7 @@ impl Service {
         let describe = |_: &Outcome| {
             let time = format_duration(seconds);
             format!(
-                "capture is paused on {which} for {time}, and attacks in packets go unseen: `netguard-admin capture start` ends that earlier"
+                "capture is paused on {which} for {time}, and attacks in packets go unseen: `netguard capture start` ends that earlier"
             )
         };
         let command = Command::Capture(CaptureCommand::Pause { sensor, seconds, reason });
@@ -102,7 +102,7 @@ impl Service {
                 "packets are saved for at most {time}, into a file of {least} KiB to {most} MiB"
             )));
         }
-        let absent = format!("{sensor} is not connected: see `netguard-admin sensors`");
+        let absent = format!("{sensor} is not connected: see `netguard sensors`");
         let connected =
             self.fleet().await.get(Role::Sensor, &sensor).filter(|agent| agent.connected).cloned();
         let agent = connected.ok_or_else(|| Status::failed_precondition(&absent))?;
@@ -126,7 +126,7 @@ impl Service {
         if ledger.agent(Role::Sensor, &name).is_none_or(|agent| agent.revoked.is_some()) {
             let name = escape_input(&name);
             return Err(ServiceError::not_found(format!(
-                "there is no sensor `{name}`: `netguard-admin sensors` lists them"
+                "there is no sensor `{name}`: `netguard sensors` lists them"
             )));
         }
         Ok(name)

@@ -58,9 +58,9 @@ impl Service {
         }
         let describe = |outcome: &Outcome| match outcome {
             Outcome::Unchanged => format!("the channel {name} has these settings already"),
-            _ => format!(
-                "the channel {name} is stored: `netguard-admin alerts test {name}` sends it a test message"
-            ),
+            _ => {
+                format!("the channel {name} is stored: `netguard alerts test {name}` sends it a test message")
+            }
         };
         self.writer("channel.set", by)
             .commit_and_describe(Command::ChannelSet(Box::new(channel)), describe)
@@ -82,7 +82,7 @@ impl Service {
         }
         if self.ledger().added_channel(&name).is_none() {
             return Err(ServiceError::not_found(format!(
-                "there is no channel {shown}: see `netguard-admin alerts channels`"
+                "there is no channel {shown}: see `netguard alerts channels`"
             )));
         }
         let describe = |_: &Outcome| format!("the channel {shown} is removed");

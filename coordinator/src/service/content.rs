@@ -260,7 +260,7 @@ fn no_content(name: &str) -> ServiceError {
 }
 
 fn describe_release(version: u64, name: &str) -> String {
-    format!("version {version} of {name} goes to all sensors now: `netguard-admin packs show {name}`")
+    format!("version {version} of {name} goes to all sensors now: `netguard packs show {name}`")
 }
 
 fn describe_added(outcome: &Outcome) -> String {
@@ -271,7 +271,7 @@ fn describe_added(outcome: &Outcome) -> String {
     match item.canary() {
         Some(_) => format!(
             "version {number} of {name} goes to a few sensors first, and to all once these have used it for a while: \
-             `netguard-admin packs show {name}`"
+             `netguard packs show {name}`"
         ),
         None => describe_release(number, name),
     }

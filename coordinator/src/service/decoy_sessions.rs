@@ -55,12 +55,12 @@ impl Service {
                 answer.notes = past.notes(&period);
                 answer.notes.retain(|note| note != BEFORE_FIRST_EVENT);
                 answer.notes.extend(kept.dropped_until.filter(|at| *at >= period.start).map(|at| {
-                    format!("there are too many sessions, so those before {} are not counted: `netguard-admin events --type decoy_session` has them", time(at))
+                    format!("there are too many sessions, so those before {} are not counted: `netguard events --type decoy_session` has them", time(at))
                 }));
             } else if answer.total == 0 {
                 let id = text::escape_input(&id);
                 return Err(ServiceError::not_found(format!(
-                    "there is no recent session `{id}` with a login or a command: search `netguard-admin events`, or the decoy's records"
+                    "there is no recent session `{id}` with a login or a command: search `netguard events`, or the decoy's records"
                 )));
             }
             Ok(answer)

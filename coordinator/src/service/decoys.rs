@@ -28,7 +28,7 @@ impl Service {
         if agents.is_empty() && !name.is_empty() {
             let name = text::escape_input(&name);
             return Err(ServiceError::not_found(format!(
-                "there is no decoy `{name}`: `netguard-admin decoys` lists them"
+                "there is no decoy `{name}`: `netguard decoys` lists them"
             )));
         }
         let listed = agents.into_iter().map(|agent| {
@@ -64,7 +64,7 @@ impl Service {
         let describe = |outcome: &Outcome| {
             let already = if *outcome == Outcome::Unchanged { " already" } else { "" };
             format!(
-                "{name} is{already} requested to {verb} {subject}: `netguard-admin decoys show {name}` shows the result"
+                "{name} is{already} requested to {verb} {subject}: `netguard decoys show {name}` shows the result"
             )
         };
         self.writer("decoy.port", by).commit_and_describe(Command::Decoy(Box::new(command)), describe).await

@@ -85,7 +85,7 @@ pub(super) fn describe_refusal(refusal: &Refusal) -> String {
     let why = if why.is_empty() { String::new() } else { format!(": {why}") };
     if prefix.overlaps(entry) && prefix.prefix_len() < entry.prefix_len() {
         return format!(
-            "{prefix} contains {entry}, which is on the allowlist{why}. Block the rest with `netguard-admin block {prefix} --except-allowed`"
+            "{prefix} contains {entry}, which is on the allowlist{why}. Block the rest with `netguard block {prefix} --except-allowed`"
         );
     }
     format!("{prefix} is on the allowlist ({entry}){why}. Remove it there first")

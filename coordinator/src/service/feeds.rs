@@ -51,7 +51,7 @@ impl Service {
         let is_new_file = |earlier: &FeedSettings| earlier.provider == Provider::Upload && file.is_some();
         if add && !complete && earlier.is_some_and(|earlier| *earlier != settings && !is_new_file(earlier)) {
             let text = format!(
-                "the feed {name} exists with other settings: change it with `netguard-admin feeds set {name}`"
+                "the feed {name} exists with other settings: change it with `netguard feeds set {name}`"
             );
             return Err(ServiceError::Other { kind: ErrorKind::AlreadyExists, text });
         }
@@ -237,7 +237,7 @@ impl Service {
 
 pub(super) fn find_feed<'a>(ledger: &'a Ledger, name: &str) -> Result<&'a Feed, ServiceError> {
     let missing =
-        || ServiceError::not_found(format!("there is no feed {name:.63}: `netguard-admin feeds` lists them"));
+        || ServiceError::not_found(format!("there is no feed {name:.63}: `netguard feeds` lists them"));
     ledger.feed(name).ok_or_else(missing)
 }
 

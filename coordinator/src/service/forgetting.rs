@@ -36,13 +36,14 @@ impl Service {
     fn remains(&self, erased: Prefix) -> Vec<String> {
         let (ledger, kept) = (self.ledger(), &self.shared.retention);
         let until = ledger.decisions_overlapping(erased).map(|decision| decision.expires_at).max();
-        let mut places = Vec::from_iter(until.map(|until| {
-            format!("decisions in force, until {} or `netguard-admin unblock`", format_time(until))
-        }));
+        let mut places =
+            Vec::from_iter(until.map(|until| {
+                format!("decisions in force, until {} or `netguard unblock`", format_time(until))
+            }));
         places.extend(
             ledger
                 .allowlist_entry(&erased)
-                .map(|_| "the allowlist, until `netguard-admin allowlist remove`".to_owned()),
+                .map(|_| "the allowlist, until `netguard allowlist remove`".to_owned()),
         );
         let [events, evidence] = [kept.events, kept.evidence].map(|keep| format_duration(keep.as_secs()));
         places.extend([

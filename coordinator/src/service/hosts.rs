@@ -188,7 +188,7 @@ impl Service {
     fn check_exists(&self, name: &str) -> Result<(), ServiceError> {
         let missing = || {
             ServiceError::not_found(format!(
-                "there is no host {}: `netguard-admin hosts` lists them",
+                "there is no host {}: `netguard hosts` lists them",
                 escape_input(name)
             ))
         };
@@ -258,7 +258,7 @@ pub(crate) async fn set_decoy(
         let creator = caller.to_string();
         if ledger.tokens().filter(|token| token.created_by == creator).count() >= MAX_DECOY_TOKENS {
             return Err(ServiceError::precondition(
-                "this host has added a decoy too often: enrol it with a token of `netguard-admin token create --role decoy`",
+                "this host has added a decoy too often: enrol it with a token of `netguard token create --role decoy`",
             ));
         }
         let token = JoinToken::generate(pin)

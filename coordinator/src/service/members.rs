@@ -114,7 +114,7 @@ impl Service {
             let silent = members.filter(|member| !view.newest_versions.contains_key(*member));
             let silent: Vec<String> = silent.map(ToString::to_string).collect();
             return Err(ServiceError::precondition(format!(
-                "coordinator {} has not reported its version yet: start it, or remove it with `netguard-admin \
+                "coordinator {} has not reported its version yet: start it, or remove it with `netguard \
                  coordinators remove`",
                 silent.join(", ")
             )));

@@ -39,7 +39,7 @@ pub(super) fn comment(policy: &Policy, rules: &RuleSet) -> String {
         return String::new();
     }
     let mut comment = "# These kinds only report, whatever the mode of the policy.\n\
-        # To enforce one, run netguard-admin policy set kinds.NAME.mode=enforce\n"
+        # To enforce one, run netguard policy set kinds.NAME.mode=enforce\n"
         .to_owned();
     for name in names(&kinds) {
         // Writing to a string cannot fail.
@@ -60,7 +60,7 @@ pub(super) fn of_change(ledger: &Ledger, policy: &Policy, rules: &RuleSet) -> Ve
     let kinds = reporting_kinds(policy, rules);
     if let (Mode::Enforce, Some(first)) = (policy.mode, kinds.first()) {
         notes.push(format!(
-            "these kinds still only report: {}; to enforce one, name it as in `netguard-admin policy set \
+            "these kinds still only report: {}; to enforce one, name it as in `netguard policy set \
              kinds.{first}.mode=enforce`",
             names(&kinds).join(", ")
         ));
@@ -79,15 +79,15 @@ pub(super) fn of_change(ledger: &Ledger, policy: &Policy, rules: &RuleSet) -> Ve
     }
     if simulated > 0 {
         notes.push(format!(
-            "{} will stay simulated: new evidence is judged by the new mode; `netguard-admin blocklist` shows them, and \
-             `netguard-admin block ADDRESS` stops a source now",
+            "{} will stay simulated: new evidence is judged by the new mode; `netguard blocklist` shows them, and \
+             `netguard block ADDRESS` stops a source now",
             format_count(simulated, "earlier decision")
         ));
     }
     if in_force > 0 {
         notes.push(format!(
-            "{} will stay in force for the time that is left: `netguard-admin blocklist` shows \
-             them, and `netguard-admin unblock ADDRESS` lifts one now",
+            "{} will stay in force for the time that is left: `netguard blocklist` shows \
+             them, and `netguard unblock ADDRESS` lifts one now",
             format_count(in_force, "automatic decision")
         ));
     }

@@ -52,7 +52,7 @@ impl Service {
         }
         let request =
             TrainingRequest { cause: by.caller.actor().to_string(), seed: seed.unwrap_or_else(random_seed) };
-        let then = "`netguard-admin models` shows the new version when it is done";
+        let then = "`netguard models` shows the new version when it is done";
         self.change_models(by, ModelCommand::Train(request), "a training is requested", then).await
     }
 
@@ -81,7 +81,7 @@ impl Service {
         let on = request.on;
         let (state, then) = match on {
             true => ("models are on", "sensors send samples, and score with the versions in use"),
-            false => ("models are off", "sensors neither sample nor score until `netguard-admin models on`"),
+            false => ("models are off", "sensors neither sample nor score until `netguard models on`"),
         };
         self.change_models(by, ModelCommand::Switch { on }, state, then).await
     }

@@ -24,8 +24,8 @@ pub(super) fn describe_covering_decision(ledger: &Ledger, source: Prefix) -> Opt
         .find(|decision| !decision.is_simulated())?;
     let network = target.source()?;
     Some(format!(
-        "{source} is {} with {target}: `netguard-admin allowlist add {source}` frees only this address, and \
-         `netguard-admin unblock {network}` the whole network",
+        "{source} is {} with {target}: `netguard allowlist add {source}` frees only this address, and \
+         `netguard unblock {network}` the whole network",
         participle(*verb)
     ))
 }
@@ -61,7 +61,7 @@ pub(super) fn name_covering_entry(error: ServiceError, ledger: &Ledger, prefix: 
     }
     if let Some(wider) = ledger.allowlist().find(|entry| covers(&entry.prefix)) {
         return ServiceError::not_found(format!(
-            "{prefix} is allowed by the entry {}: `netguard-admin allowlist remove {}` removes that",
+            "{prefix} is allowed by the entry {}: `netguard allowlist remove {}` removes that",
             wider.prefix, wider.prefix
         ));
     }

@@ -207,7 +207,7 @@ fn listed(relay: &Relay, now: Timestamp) -> Vec<(String, OutputState)> {
 
 fn unknown_output(name: &str) -> ServiceError {
     ServiceError::not_found(format!(
-        "no relay has an output `{}`: `netguard-admin outputs` lists them",
+        "no relay has an output `{}`: `netguard outputs` lists them",
         escape_input(name)
     ))
 }

@@ -20,7 +20,7 @@ impl Service {
             [id] => Ok(id.to_string()),
             [] => Err(ServiceError::not_found(format!("no decision has an id that ends in {what}"))),
             _ => Err(ServiceError::invalid(format!(
-                "several ids end in {what}: `netguard-admin -o json blocklist` shows the complete ones"
+                "several ids end in {what}: `netguard -o json blocklist` shows the complete ones"
             ))),
         }
     }

@@ -34,7 +34,7 @@ const MAX_NAMED_HOSTS: usize = 3;
 /// shown.
 const MAX_TEXTS: usize = 3;
 /// Appended to the last text shown, if it also stands for hosts that reported others.
-const DETAILS_DIFFER: &str = "; the details differ: see `netguard-admin -o json responders`";
+const DETAILS_DIFFER: &str = "; the details differ: see `netguard -o json responders`";
 
 /// The agents of one role.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

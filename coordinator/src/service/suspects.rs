@@ -28,7 +28,7 @@ impl Service {
         let is_known =
             ledger.agent(Role::Sensor, &host).is_some() || ledger.suspects().hosts.contains_key(&host);
         if !host.is_empty() && !is_known {
-            return Err(ServiceError::invalid("there is no such host: see `netguard-admin suspects`"));
+            return Err(ServiceError::invalid("there is no such host: see `netguard suspects`"));
         }
         self.search(move |_| list(&ledger, &host, wall_clock::now())).await
     }

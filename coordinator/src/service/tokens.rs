@@ -145,7 +145,7 @@ fn parse_token_id(typed: &str) -> Result<TokenId, ServiceError> {
     }
     let hex = typed.len() == 16 && typed.bytes().all(|b| b.is_ascii_hexdigit());
     hex.then(|| u64::from_str_radix(typed, 16).ok().map(TokenId)).flatten().ok_or_else(|| {
-        ServiceError::invalid("a token's id is 16 hex digits, as `netguard-admin token list` shows it")
+        ServiceError::invalid("a token's id is 16 hex digits, as `netguard token list` shows it")
     })
 }
 

@@ -198,7 +198,7 @@ impl Cluster {
         (!self.reads.stale).then(|| {
             format!(
                 "no leader confirmed this answer of coordinator {node}, so it may be out of date; \
-                 `netguard-admin coordinators status` shows whether there is a leader"
+                 `netguard coordinators status` shows whether there is a leader"
             )
         })
     }

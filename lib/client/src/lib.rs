@@ -23,7 +23,6 @@ pub mod operator;
 pub mod ownership;
 pub mod pacing;
 pub mod policy;
-pub mod program_names;
 pub mod progress;
 pub mod renewal;
 pub mod replace;

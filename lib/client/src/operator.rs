@@ -45,7 +45,7 @@ pub fn load_identity(directory: &Path) -> Result<Identity, Failure> {
     Identity::load(directory).map_err(|error| match error {
         IdentityError::Missing(_) => Failure::usage(format!(
             "no identity in {}: on a single host or a coordinator, run the command as root; elsewhere, name the directory of your identity \
-             with --identity or NETGUARD_IDENTITY (`netguard-coordinator issue-admin` creates one)",
+             with --identity or NETGUARD_IDENTITY (`netguard coordinator issue-admin` creates one)",
             directory.display()
         )),
         IdentityError::Io { .. } | IdentityError::Exposed { .. } => Failure::usage(error.to_string()),

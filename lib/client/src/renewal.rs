@@ -170,7 +170,7 @@ pub fn describe_expiry(identity: &Identity, now: SystemTime) -> String {
     }
     format!(
         "the certificate expired {age} ago, and can only be renewed for 14 days: check this host's clock; if it is right, \
-         remove the identity and run `netguard-{role} enroll --server HOST:7443 --id {}`",
+         remove the identity and run `netguard {role} enroll --server HOST:7443 --id {}`",
         identity.spiffe.id
     )
 }
@@ -237,7 +237,7 @@ mod tests {
         let day = Duration::from_secs(86_400);
         let after = |days| describe_expiry(&identity, identity.not_after + day * days);
         assert!(after(13).starts_with("the certificate expired 13d ago and is renewed"), "{}", after(13));
-        assert!(after(15).contains("netguard-sensor enroll --server HOST:7443 --id web-1"));
+        assert!(after(15).contains("netguard sensor enroll --server HOST:7443 --id web-1"));
     }
 
     #[tokio::test]

@@ -232,8 +232,8 @@ pub enum InvalidHostPort {
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
     #[error(
-        "{data_dir} contains no coordinator: create a new cluster with `netguard-coordinator init`, or join one with \
-         `netguard-coordinator join`"
+        "{data_dir} contains no coordinator: create a new cluster with `netguard coordinator init`, or join one with \
+         `netguard coordinator join`"
     )]
     Missing { data_dir: PathBuf },
     #[error("{path} is not valid: {what}")]

@@ -53,7 +53,7 @@ impl FromStr for DecisionId {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a decision id is 32 hex digits, as `netguard-admin blocklist` shows it")]
+#[error("a decision id is 32 hex digits, as `netguard blocklist` shows it")]
 pub struct BadDecisionId;
 
 /// What responders do with traffic of the target. Ordered by severity towards a source: a block outweighs a
@@ -249,7 +249,7 @@ pub struct ScorePart {
     pub points_milli: u64,
 }
 
-/// A decision of the cluster, as listed by `netguard-admin blocklist`.
+/// A decision of the cluster, as listed by `netguard blocklist`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Decision {
     pub id: DecisionId,

@@ -147,7 +147,7 @@ events! {
         "A person signed in to the console or out of it, or may do something else now. `sign_in_refused` counts the `attempts` of a \
          minute.",
     AuditHead(AuditHeadEvent) = "audit_head"
-        "A signed head of the audit trail, at most one a minute. Keep it where no coordinator can change it: `netguard-admin audit verify` \
+        "A signed head of the audit trail, at most one a minute. Keep it where no coordinator can change it: `netguard audit verify` \
          compares the trail with it.",
     Membership(MembershipEvent) = "membership"
         "The members of the cluster, the leader or the live coordinators have changed. If a host has removed itself, \

@@ -1,6 +1,6 @@
 //! The table of detection kinds, and the operator's settings that override it.
 //!
-//! The policy is part of the cluster's state. `netguard-admin policy` shows, applies and compares its
+//! The policy is part of the cluster's state. `netguard policy` shows, applies and compares its
 //! versions. The defaults are in [`KINDS`], from which docs/reference/detection.md is rendered.
 
 mod access;

@@ -2,7 +2,6 @@
 //!
 //! Invariant: a reader that closes the pipe early, as `head` does, neither ends a command nor causes an error message.
 
-pub use netguard_client::program_names::for_reader;
 use std::io;
 
 /// Writes a line to standard output like `println!`, but does not panic if that is closed.
@@ -15,13 +14,13 @@ macro_rules! say {
     }};
 }
 
-/// Writes a message to standard error, with the commands that its reader has. It does not panic if that is closed.
+/// Writes a message to standard error like `eprintln!`, but does not panic if that is closed.
 #[macro_export]
 macro_rules! remark {
     ($($words:tt)*) => {{
         use std::io::Write as _;
         // An error means that standard error is closed.
-        let _ = writeln!(std::io::stderr(), "{}", $crate::terminal::for_reader(&format!($($words)*)));
+        let _ = writeln!(std::io::stderr(), $($words)*);
     }};
 }
 

@@ -92,9 +92,8 @@ impl Plan {
         // No word has a quote: they consist of addresses, numbers, DNS names and the names of packs.
         let quoted =
             |word: String| if word.contains([' ', '[']) { format!(" '{word}'") } else { format!(" {word}") };
-        let line = |words: Vec<String>| {
-            format!("netguard-admin{}", words.into_iter().map(quoted).collect::<String>())
-        };
+        let line =
+            |words: Vec<String>| format!("netguard{}", words.into_iter().map(quoted).collect::<String>());
         self.commands(Path::new(".")).into_iter().map(line).collect()
     }
 

@@ -74,7 +74,7 @@ fn describe(strangers: usize, ports: Ports, tries: Tries) -> String {
         ),
         _ => (
             format!("the login of {ports}"),
-            "admit only your networks or countries by an access rule: see `netguard-admin access --help`",
+            "admit only your networks or countries by an access rule: see `netguard access --help`",
         ),
     };
     format!(

@@ -144,9 +144,7 @@ impl Judge {
         let unknown = has(Fact::UnknownLogin).then(|| posted_path(record)).flatten().map(|path| {
             (
                 Kind::UnknownLogin,
-                format!(
-                    "only posts to one path; if that is a login, run `netguard-admin packs add-login {path}`"
-                ),
+                format!("only posts to one path; if that is a login, run `netguard packs add-login {path}`"),
             )
         });
         for (kind, reason) in guessed.into_iter().chain(unknown) {

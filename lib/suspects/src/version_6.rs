@@ -94,7 +94,7 @@ fn summary(host: &str, signs: &[Sign]) -> String {
         format!("{:02}:{:02} UTC {}", minute / 60 % 24, minute % 60, alert::describe(sign))
     };
     let mut texts = (0..signs.len()).map(|skipped| {
-        let earlier = (skipped > 0).then(|| format!("{skipped} earlier in `netguard-admin suspects`"));
+        let earlier = (skipped > 0).then(|| format!("{skipped} earlier in `netguard suspects`"));
         let listed: Vec<_> = earlier.into_iter().chain(signs.iter().skip(skipped).map(describe)).collect();
         format!("{host} may be compromised: {}", listed.join("; "))
     });

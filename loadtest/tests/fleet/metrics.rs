@@ -252,7 +252,7 @@ async fn the_page_of_metrics_lists_the_metrics_of_running_processes() {
             labels: ["stage", "reason"].map(str::to_owned).into(),
         };
     }
-    let page = render(&roles).replace("netguard-admin ", "netguard ");
+    let page = render(&roles);
     let path = root().join("docs/reference/metrics.md");
     if std::env::var("NETGUARD_BLESS").is_ok_and(|value| value == "1") {
         fs::write(&path, &page).unwrap();

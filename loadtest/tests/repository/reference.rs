@@ -17,7 +17,6 @@ const BLESS_COMMAND: &str = "NETGUARD_BLESS=1 cargo test -p netguard-lab --test 
 /// Compares a page with the rendered text. With `NETGUARD_BLESS=1`, writes the page first.
 fn check_page(name: &str, page: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference").join(name);
-    let page = &page.replace("netguard-admin ", "netguard ");
     if std::env::var("NETGUARD_BLESS").is_ok_and(|value| value == "1") {
         fs::write(&path, page).unwrap();
     }

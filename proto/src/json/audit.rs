@@ -28,7 +28,7 @@ pub struct Audit {
     pub next: u64,
 }
 
-/// The result of `netguard-admin audit verify`.
+/// The result of `netguard audit verify`.
 #[derive(Debug, Default, Serialize, JsonSchema)]
 pub struct AuditCheck {
     /// The numbers of the first and the last entry that were checked.

@@ -82,7 +82,7 @@ fn commands_of(changes: impl Iterator<Item = v1::PreviewRequest>) -> Option<Stri
 
 /// Returns the command that makes a change, without the reason. `None` if no single command does.
 fn command_of(change: &Change) -> Option<String> {
-    let mut command = "netguard-admin ".to_owned();
+    let mut command = "netguard ".to_owned();
     // Writing to a text does not fail.
     let _ = match change {
         Change::Unblock(request) => write!(command, "unblock {}", request.what),
@@ -125,9 +125,9 @@ mod tests {
         let role = v1::SetPersonRequest { role: "admin:viewer".into(), ..person.clone() };
         let disabled = v1::SetPersonRequest { disabled: Some(false), ..person };
         for (change, expected) in [
-            (Change::Block(block), Some("netguard-admin block 192.0.2.7 --ttl 90s --throttle")),
-            (Change::SetPerson(role), Some("netguard-admin people role alice viewer")),
-            (Change::SetPerson(disabled), Some("netguard-admin people enable alice")),
+            (Change::Block(block), Some("netguard block 192.0.2.7 --ttl 90s --throttle")),
+            (Change::SetPerson(role), Some("netguard people role alice viewer")),
+            (Change::SetPerson(disabled), Some("netguard people enable alice")),
             (Change::UpgradeCluster(v1::UpgradeClusterRequest {}), None),
         ] {
             assert_eq!(command_of(&change).as_deref(), expected);

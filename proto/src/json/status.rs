@@ -205,20 +205,20 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
     let more = status.more_logs_and_services;
     let cut = || {
         format!(
-            "{more} more logs and services are not listed: `netguard-admin hosts` finds them with --log and --service"
+            "{more} more logs and services are not listed: `netguard hosts` finds them with --log and --service"
         )
     };
     let strict = status.simulates_strict_thresholds.then(|| {
-"since the upgrade, the strict thresholds for strangers are only simulated: check `netguard-admin blocklist`, \
-         then run `netguard-admin policy set strict_thresholds=enforce`".to_owned() });
+"since the upgrade, the strict thresholds for strangers are only simulated: check `netguard blocklist`, \
+         then run `netguard policy set strict_thresholds=enforce`".to_owned() });
     let cause = match status.cluster_version {
-        ..6 => "until the upgrade is complete: see `netguard-admin coordinators status`",
-        _ => "while the policy turns the kind `compromised` off: see `netguard-admin policy show`",
+        ..6 => "until the upgrade is complete: see `netguard coordinators status`",
+        _ => "while the policy turns the kind `compromised` off: see `netguard policy show`",
     };
     let signs = status.collects_no_signs.then(|| format!("compromised hosts are not reported {cause}"));
     let voters = status.coordinators.iter().filter(|coordinator| coordinator.membership == "voter").count();
     let pair = (voters == 2).then(|| {
-        "with two coordinators, the failure of either one stops all new decisions: `netguard-admin token create --role coordinator` prints the command that adds a third".to_owned()
+        "with two coordinators, the failure of either one stops all new decisions: `netguard token create --role coordinator` prints the command that adds a third".to_owned()
     });
     status
         .no_alert_channel
@@ -291,19 +291,19 @@ fn find_agent_problems(status: &v1::Status) -> Vec<String> {
         ("responder", status.responders, status.responders_connected, status.responders_gone),
     ] {
         if enrolled == 0 && gone > 0 {
-            found.push(format!("all {gone} {role}s are gone (their certificates have expired): `netguard-admin {role}s` shows since when"));
+            found.push(format!("all {gone} {role}s are gone (their certificates have expired): `netguard {role}s` shows since when"));
         } else if enrolled == 0 && status.cluster == SINGLE_HOST {
             found.push(format!(
                 "the {role} of this host is not connected yet: if this stays so for a minute, look into the log of `netguard run`"
             ));
         } else if enrolled == 0 {
             found.push(format!(
-                "no {role} has joined yet: run `netguard-admin token create --role {role}`, and enrol a host with the token"
+                "no {role} has joined yet: run `netguard token create --role {role}`, and enrol a host with the token"
             ));
         } else if connected < enrolled && status.absent.is_empty() {
             let away = enrolled - connected;
             found.push(format!(
-                "{away} of {enrolled} {role}s are not connected: `netguard-admin {role}s` shows which"
+                "{away} of {enrolled} {role}s are not connected: `netguard {role}s` shows which"
             ));
         }
     }
@@ -312,7 +312,7 @@ fn find_agent_problems(status: &v1::Status) -> Vec<String> {
         let behind = status.responders_connected - in_time;
         let connected = status.responders_connected;
         found.push(format!(
-            "{behind} of {connected} responders do not enforce all decisions (`netguard-admin responders`)"
+            "{behind} of {connected} responders do not enforce all decisions (`netguard responders`)"
         ));
     }
     found
@@ -326,11 +326,11 @@ fn find_other_problems(status: &v1::Status) -> Vec<String> {
     found.extend(status.incomplete_packs.iter().map(|pack| {
         let v1::IncompletePack { name, off, example } = pack;
         let are = if *off == 1 { "parser or rule is" } else { "parsers and rules are" };
-        format!("{off} {are} off in the pack {name}, such as {example} (`netguard-admin packs show {name}`)")
+        format!("{off} {are} off in the pack {name}, such as {example} (`netguard packs show {name}`)")
     }));
     if status.decoys_connected < status.decoys && status.absent.is_empty() && status.leader != 0 {
         let (away, all) = (status.decoys - status.decoys_connected, status.decoys);
-        found.push(format!("{away} of {all} decoys are not connected: `netguard-admin decoys` shows which"));
+        found.push(format!("{away} of {all} decoys are not connected: `netguard decoys` shows which"));
     }
     found
 }
@@ -430,7 +430,7 @@ mod tests {
             find_agent_problems(&status).join("\n")
         };
         let (fleet, single_host) = (problems_of("prod"), problems_of(SINGLE_HOST));
-        assert!(fleet.contains("netguard-admin token create --role sensor"), "{fleet}");
+        assert!(fleet.contains("netguard token create --role sensor"), "{fleet}");
         assert!(single_host.contains("the sensor of this host"), "{single_host}");
         assert!(!single_host.contains("token create"), "{single_host}");
     }

@@ -258,13 +258,13 @@ fn body(notice: &Notice) -> String {
     let more = notice.alerts.len().saturating_sub(MAX_DESCRIBED) + notice.unlisted;
     // Writing to a string cannot fail.
     if more > 0 {
-        let _ = writeln!(text, "{more} more: netguard-admin alerts");
+        let _ = writeln!(text, "{more} more: netguard alerts");
     }
     if let Some(open) = notice.alerts.iter().find(|alert| !alert.is_over) {
         if !notice.remedy.is_empty() {
             let _ = writeln!(text, "What to do: {}", notice.remedy);
         }
-        let _ = write!(text, "To take care of it: netguard-admin alerts acknowledge {} --for 4h", open.id);
+        let _ = write!(text, "To take care of it: netguard alerts acknowledge {} --for 4h", open.id);
     }
     text
 }

@@ -166,7 +166,7 @@ fn notice(cluster: &str, host: &str, alert: &Alert, is_over: bool) -> Notice {
     } else {
         format!(
             "The relay {host} has reached no coordinator that follows a leader for a minute. No alerts are sent until it does.\n\
-             Check on a coordinator: netguard-admin status"
+             Check on a coordinator: netguard status"
         )
     };
     Notice { text, incident: format!("{cluster}/{UNREACHABLE_KIND}/{host}"), ..notice }

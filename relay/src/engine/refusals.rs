@@ -41,12 +41,12 @@ impl Refusals {
     pub(super) fn count_refused(&mut self) -> Result<(), String> {
         if self.in_window >= MAX_IN_WINDOW {
             return Err(format!(
-                "the target refused {MAX_IN_WINDOW} of the last {WINDOW} events, so it may expect other fields: check its settings, then continue with `netguard-admin outputs retry`"
+                "the target refused {MAX_IN_WINDOW} of the last {WINDOW} events, so it may expect other fields: check its settings, then continue with `netguard outputs retry`"
             ));
         }
         if self.listed >= MAX_LISTED {
             return Err(format!(
-                "{MAX_LISTED} refused events are listed: correct the reason and send them again with `netguard-admin outputs retry`, or remove them from the list with `netguard-admin outputs forget`"
+                "{MAX_LISTED} refused events are listed: correct the reason and send them again with `netguard outputs retry`, or remove them from the list with `netguard outputs forget`"
             ));
         }
         self.listed += 1;

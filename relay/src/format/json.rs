@@ -1,4 +1,4 @@
-//! Events as JSON, with the same fields as `netguard-admin -o json watch`.
+//! Events as JSON, with the same fields as `netguard -o json watch`.
 
 use super::{Encode, Unsendable};
 use crate::event::RelayEvent;

@@ -86,7 +86,7 @@ impl LockOuts {
 
 fn in_words((address, port): &(IpAddr, u16)) -> String {
     format!(
-        "it would lock out {address}, which uses port {port}: run `netguard-admin allowlist add {address}`, or add `accept: [known-clients]` to the rule"
+        "it would lock out {address}, which uses port {port}: run `netguard allowlist add {address}`, or add `accept: [known-clients]` to the rule"
     )
 }
 

@@ -3,7 +3,7 @@
 
 use crate::emergency_stop::{self, EmergencyStop, StopResult};
 use clap::Args;
-use netguard_daemon::{say, terminal::for_reader};
+use netguard_daemon::say;
 use std::path::{Path, PathBuf};
 
 /// The directories of a fleet's responder, and of the one in `netguard run`.
@@ -52,7 +52,7 @@ impl Directories {
             !done.marks.is_empty(),
             "the rules were removed, but no mark could be stored: stop the responder, or it will restore them"
         );
-        say!("{}", for_reader("run `netguard-responder resume` to enforce decisions on this host again"));
+        say!("run `netguard resume` to enforce decisions on this host again");
         Ok(())
     }
 

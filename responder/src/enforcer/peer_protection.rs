@@ -234,8 +234,8 @@ mod tests {
         assert_eq!(
             host.problem().unwrap(),
             "blocks would cut off 3 of 3 known peers within 60 s, so these peers are spared for up to 10 min: if the \
-             blocks are wrong, run `netguard-admin unblock 198.51.1.9`, and the same for 2 more that \
-             `netguard-admin blocklist` shows"
+             blocks are wrong, run `netguard unblock 198.51.1.9`, and the same for 2 more that \
+             `netguard blocklist` shows"
         );
 
         assert_eq!(host.stopped(began.saturating_add(GRACE), &clients).await, clients);

@@ -167,7 +167,7 @@ fn evaluate(
         match arrived {
             Ok(None) => {}
             Ok(Some(Arrived { probe: true, .. })) => unmet.push(format!(
-                "a probe ({family}) from a blocked source was not dropped; see `netguard-responder preflight`"
+                "a probe ({family}) from a blocked source was not dropped; see `netguard responder preflight`"
             )),
             Ok(Some(_)) if counted => probed = ProbeResult::Dropped,
             Ok(Some(Arrived { control: true, .. })) => unmet.push(format!(

@@ -10,7 +10,7 @@ use std::{
 
 /// Explains how to create the sets that saved rules need at boot.
 const PREPARE_BOOT: &str = "NetGuard's package has netguard-sets.service, which creates the sets that they need; without \
-                            it, run `netguard-responder restore-sets` before the rules are loaded";
+                            it, run `netguard responder restore-sets` before the rules are loaded";
 
 /// Checks whether rules that an operator saves while NetGuard is running will load at the next boot.
 pub(super) fn check(root: &Path) -> Note {

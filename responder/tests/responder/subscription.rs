@@ -242,7 +242,7 @@ async fn without_an_identity_the_error_explains_how_to_enrol() {
         ..ResponderConfig::default()
     };
     let error = app::run(config, Drain::new()).await.unwrap_err();
-    assert!(format!("{error:#}").contains("netguard-responder enroll"), "{error:#}");
+    assert!(format!("{error:#}").contains("netguard responder enroll"), "{error:#}");
 }
 
 #[tokio::test]

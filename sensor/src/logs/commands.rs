@@ -27,7 +27,7 @@ pub enum LogsCommand {
 
 #[derive(Debug, Args)]
 pub struct Show {
-    /// The id of a decision, as `netguard-admin blocklist` shows it, or an address
+    /// The id of a decision, as `netguard blocklist` shows it, or an address
     #[arg(value_name = "DECISION|ADDRESS")]
     what: String,
     /// Configuration file [default: /etc/netguard/sensor.yaml, if it exists]

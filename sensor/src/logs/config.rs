@@ -58,7 +58,7 @@ pub struct LogsConfig {
     pub syslog: Vec<SyslogListen>,
     /// Certificate for the listeners with `tls://`.
     pub tls: Option<LogTlsConfig>,
-    /// Services and packs that are not reported if their logs are not read, by the names that `netguard-admin status` gives,
+    /// Services and packs that are not reported if their logs are not read, by the names that `netguard status` gives,
     /// such as `dovecot`, `https`, a workload, or one port as in `npm:81`. `proxies` accepts that blocks do not stop the clients of listed proxies.
     pub accept_unprotected: Vec<String>,
     /// Whether the installation has no other sensor, so that a pack which gets no lines here gets none at all.

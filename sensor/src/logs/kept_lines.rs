@@ -198,7 +198,7 @@ impl Files {
                 if !std::mem::replace(&mut self.has_failed, true) {
                     tracing::warn!(
                         file = %self.path.display(), %error,
-                        "cannot keep the lines behind evidence, which `netguard-sensor logs show` prints; check the disk"
+                        "cannot keep the lines behind evidence, which `netguard sensor logs show` prints; check the disk"
                     );
                 }
             }

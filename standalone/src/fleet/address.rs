@@ -78,7 +78,7 @@ pub(super) fn is_foreign(address: &HostPort) -> bool {
 pub(super) async fn reach(servers: &[String]) -> anyhow::Result<(&str, IpAddr)> {
     anyhow::ensure!(
         !servers.is_empty(),
-        "this token names no coordinator: add --server HOST:7443, or create a token for a whole host by `netguard-admin token create`"
+        "this token names no coordinator: add --server HOST:7443, or create a token for a whole host by `netguard token create`"
     );
     let mut failures = Vec::new();
     for server in servers {

@@ -59,7 +59,7 @@ impl Leave {
             }
             anyhow::ensure!(self.force, "{error:#}. Nothing was changed; --force leaves all the same");
             remark!(
-                "Warning: {error:#}. If a fleet still lists this host, run `netguard-admin hosts remove` there."
+                "Warning: {error:#}. If a fleet still lists this host, run `netguard hosts remove` there."
             );
         }
         host.stop().await?;

@@ -33,7 +33,7 @@ use std::{
 
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
-    /// A file of `netguard-admin backup`, or from `backups` in a coordinator's data directory
+    /// A file of `netguard backup`, or from `backups` in a coordinator's data directory
     backup: PathBuf,
     /// Only show the date of the backup, and the hosts and people that it trusts
     #[arg(long)]

@@ -314,10 +314,7 @@ impl<'a> Setup<'a> {
             say!("{report:#}");
         } else {
             let already = if has_changed { "" } else { "already " };
-            say!(
-                "This host is {already}protected as {name}, in the fleet {cluster}.{}",
-                netguard_daemon::terminal::for_reader(text)
-            );
+            say!("This host is {already}protected as {name}, in the fleet {cluster}.{text}");
         }
         warnings.iter().for_each(|warning| remark!("\nWarning: {warning}"));
         if options.foreground {

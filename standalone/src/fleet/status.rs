@@ -11,7 +11,7 @@ use netguard_core::{
     escape::{into_one_line, one_line},
     identity::Role,
 };
-use netguard_daemon::{remark, say, terminal::for_reader};
+use netguard_daemon::{remark, say};
 use serde_json::json;
 
 #[derive(Debug, Args)]
@@ -112,7 +112,7 @@ impl Status {
             problems.extend(own.into_iter().map(into_one_line).filter(|_| self.is_check));
         }
         match self.output {
-            Format::Table => say!("{}", for_reader(table.trim_end())),
+            Format::Table => say!("{}", table.trim_end()),
             Format::Json => say!("{report:#}"),
         }
         anyhow::ensure!(state.is_healthy(), advice);

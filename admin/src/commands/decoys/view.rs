@@ -38,8 +38,7 @@ impl View for Overview {
         }
         if !self.sessions.is_empty() {
             blocks.push(sessions_table(&self.sessions, now));
-            blocks
-                .push("More: `netguard-admin decoys sessions [ID]`, `netguard-admin decoys top`".to_owned());
+            blocks.push("More: `netguard decoys sessions [ID]`, `netguard decoys top`".to_owned());
         }
         blocks.join("\n\n")
     }
@@ -79,7 +78,7 @@ fn sessions_table(sessions: &[DecoySession], now: u64) -> String {
 impl View for DecoySessions {
     fn text(&self, now: u64) -> String {
         if self.sessions.is_empty() {
-            return format!("{NO_SESSIONS} `netguard-admin decoys` shows the listeners.");
+            return format!("{NO_SESSIONS} `netguard decoys` shows the listeners.");
         }
         sessions_table(&self.sessions, now)
     }

@@ -33,7 +33,8 @@ impl View for Catalogue {
 impl View for Feeds {
     fn text(&self, now: u64) -> String {
         if self.feeds.is_empty() {
-            return "no feeds: add one with `netguard-admin feeds add NAME`; `netguard-admin feeds catalogue` has names".to_owned();
+            return "no feeds: add one with `netguard feeds add NAME`; `netguard feeds catalogue` has names"
+                .to_owned();
         }
         let rows = self.feeds.iter().map(|feed| {
             [

@@ -186,7 +186,7 @@ fn draw_table(screen: &Screen, pane: Pane, frame: &mut Frame<'_>, area: Rect, no
     let title = match (pane, rows.len()) {
         (Pane::Hosts, _) if !hosts.next_page.is_empty() => {
             let exceptions = crate::commands::agents::describe_exceptions(hosts);
-            format!("Hosts {}: {exceptions} (all: netguard-admin hosts)", hosts.total)
+            format!("Hosts {}: {exceptions} (all: netguard hosts)", hosts.total)
         }
         (_, 0) => pane.title().to_owned(),
         (Pane::Decisions, _) => pane.title().to_owned(),

@@ -34,7 +34,7 @@ pub(super) fn section(visitor: &Visitor, status: &Status) -> Markup {
             @if is_alone {
                 p { "Other hosts cannot reach this one yet. First run " code { "sudo netguard init" } " on it." }
             }
-            p { "A host joins with one command. Owners get it here, or from " (prose("`netguard-admin token create`")) "." }
+            p { "A host joins with one command. Owners get it here, or from " (prose("`netguard token create`")) "." }
             @if visitor.is_owner() {
                 form.filter method="post" action="/ui/hosts/add" {
                     label { "Number of hosts" input type="number" name="uses" value="1" min="1" required; }
@@ -73,7 +73,7 @@ pub(super) async fn open_tokens(visitor: &Visitor) -> Markup {
                         }
                     }
                 }
-                @if open.len() > MAX_TOKENS { p.hint { (prose("`netguard-admin token list` has the others.")) } }
+                @if open.len() > MAX_TOKENS { p.hint { (prose("`netguard token list` has the others.")) } }
             }
         }
     }

@@ -189,7 +189,7 @@ fn details(host: &Host<'_>, agent: &Agent, status: &Status, now: Moment) -> Mark
                 dt { "Unconfirmed networks" }
                 dd {
                     (text(&agent.unconfirmed_networks.join(", "))) ": what the sensor reports about them is ignored until an owner runs "
-                    (prose(&format!("`netguard-admin agents accept-networks {}`", agent.id)))
+                    (prose(&format!("`netguard agents accept-networks {}`", agent.id)))
                 }
             }
             @if !lost.is_empty() {

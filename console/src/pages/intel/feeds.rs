@@ -97,7 +97,7 @@ pub(super) fn catalogue(visitor: &Visitor, list: &Feeds) -> Markup {
                         (FeedForm::default().fields(true, true))
                         button { "Add it …" }
                     }
-                    p.hint { "For a longer list, run " (crate::parts::prose("`netguard-admin feeds add NAME FILE`")) "." }
+                    p.hint { "For a longer list, run " (crate::parts::prose("`netguard feeds add NAME FILE`")) "." }
                 }
             }
         }

@@ -28,7 +28,7 @@ pub(super) enum EnrolmentError {
     NoName,
     #[error(
         "the name {agent} belongs to a {role} that is enrolled already: choose another name. If this machine takes its place, \
-         use the token that `netguard-admin hosts replace {agent}` prints"
+         use the token that `netguard hosts replace {agent}` prints"
     )]
     NameTaken { role: Role, agent: String },
     #[error("the requested id is not a valid name")]

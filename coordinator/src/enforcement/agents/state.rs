@@ -27,8 +27,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 /// The reason why a decision may not be effective although the firewall has its rule.
-const MAY_BE_BYPASSED: &str =
-    "the firewall has its rule, but packets may bypass it: see `netguard-admin status`";
+const MAY_BE_BYPASSED: &str = "the firewall has its rule, but packets may bypass it: see `netguard status`";
 /// The reason why a decision is not effective that only a later version supports.
 const UNSUPPORTED: &str = "this responder's version does not support it: upgrade the responder";
 

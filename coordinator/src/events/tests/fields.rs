@@ -83,7 +83,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("held_back_by", "Why no decision was made."),
     ("honeytoken", "The honeytoken's public id."),
     ("honeytoken_kind", "`login`, `key`, `link`, `record` or `document`."),
-    ("id", "The decision's id, for `netguard-admin explain` and `unblock`."),
+    ("id", "The decision's id, for `netguard explain` and `unblock`."),
     (
         "imported_not_listed",
         "Number of packets that imported decisions stopped and that are not in `by_decision`.",
@@ -143,7 +143,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("sensor", "The sensor's name."),
     ("sensors", "The sensors that reported evidence."),
     ("service", "The attacked service, such as `ssh` or `tcp/8081`, if it is a single one."),
-    ("session", "The session's id, for `netguard-admin decoys sessions`."),
+    ("session", "The session's id, for `netguard decoys sessions`."),
     ("simulated", "The decision is only shown, not enforced."),
     ("simulated_decisions", "Number of simulated decisions that expired."),
     ("since", "When the first attempt was made."),

@@ -49,7 +49,7 @@ fn why_enforced(policy: &Policy, decision: &Decision, kind: Kind) -> String {
         }
         Mode::Enforce => reason_from_mode(Mode::Enforce, false),
         _ => format!(
-            "the policy enforced such decisions when this one was made, but does not now: `netguard-admin unblock {}` \
+            "the policy enforced such decisions when this one was made, but does not now: `netguard unblock {}` \
              lifts it",
             decision.id
         ),
@@ -99,7 +99,7 @@ fn only_raises_alerts(kind: Kind) -> String {
 }
 
 fn command_to_enforce(kind: Kind) -> String {
-    format!("`netguard-admin policy set kinds.{kind}.mode=enforce`")
+    format!("`netguard policy set kinds.{kind}.mode=enforce`")
 }
 
 /// Whether some evidence of a kind does not prove its source, and is never enforced for that reason.
@@ -109,7 +109,7 @@ fn may_be_unproven(kind: Kind) -> bool {
 
 fn reason_from_mode(mode: Mode, simulated: bool) -> String {
     let other_mode = if simulated {
-        "`netguard-admin enforce` enforces such decisions"
+        "`netguard enforce` enforces such decisions"
     } else {
         "under `simulate` it would be simulated"
     };
@@ -125,8 +125,8 @@ pub(super) fn lack_of_room(room: DecisionRoom, count: usize) -> Option<String> {
     };
     (count >= room.limit).then(|| {
         format!(
-            "the list of decisions is full ({count}), so {held_back}: `netguard-admin blocklist` shows what fills it, and \
-             `netguard-admin unblock` makes room"
+            "the list of decisions is full ({count}), so {held_back}: `netguard blocklist` shows what fills it, and \
+             `netguard unblock` makes room"
         )
     })
 }
@@ -236,7 +236,7 @@ pub(super) mod tests {
                 vec![],
                 Kind::PortScan,
                 scanner,
-                "the policy's mode is `simulate`; `netguard-admin enforce` enforces such decisions",
+                "the policy's mode is `simulate`; `netguard enforce` enforces such decisions",
             ),
             (
                 vec![enforcing(None, 600)],
@@ -254,14 +254,14 @@ pub(super) mod tests {
                 own(Mode::Simulate),
                 Kind::PortScan,
                 scanner,
-                "`kinds.port_scan.mode` is `simulate`; `netguard-admin policy set kinds.port_scan.mode=enforce` enforces such \
+                "`kinds.port_scan.mode` is `simulate`; `netguard policy set kinds.port_scan.mode=enforce` enforces such \
                  decisions",
             ),
             (
                 vec![enforcing(None, 600)],
                 Kind::WebSqli,
                 scanner,
-                "`web_sqli` only raises alerts, whatever the policy's mode, unless you enforce it by name: `netguard-admin policy \
+                "`web_sqli` only raises alerts, whatever the policy's mode, unless you enforce it by name: `netguard policy \
                  set kinds.web_sqli.mode=enforce`",
             ),
             (
@@ -292,7 +292,7 @@ pub(super) mod tests {
             enforcement_reason(&ledger, ledger.decision(DecisionId(7)).unwrap())
         };
         let after_relaxing = of(vec![enforcing(None, 600), scan(), mild]);
-        assert!(after_relaxing.contains("but does not now: `netguard-admin unblock 0"), "{after_relaxing}");
+        assert!(after_relaxing.contains("but does not now: `netguard unblock 0"), "{after_relaxing}");
         let after_tightening = of(vec![scan(), enforcing(None, 600)]);
         assert!(
             after_tightening.starts_with("the policy, or the mode of the hosts' group, did not enforce"),

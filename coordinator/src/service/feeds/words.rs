@@ -14,9 +14,7 @@ pub(super) fn describe(feed: &Feed) -> String {
         );
     }
     if feed.is_fetched() && feed.next_try.is_none() {
-        return format!(
-            "the feed {name} is being fetched: `netguard-admin feeds show {name}` has the result"
-        );
+        return format!("the feed {name} is being fetched: `netguard feeds show {name}` has the result");
     }
     let summary = feed.set.as_ref().map(|set| v1::FeedSummary::from(set.summary.clone()));
     let summary = FeedSummary::from(summary.unwrap_or_default());

@@ -56,7 +56,7 @@ pub(super) fn overview(
 /// Returns why nothing is learned or used, however many samples there are.
 pub(super) fn obstacle(ledger: &Ledger) -> Option<&'static str> {
     if ledger.models().is_off {
-        Some("models are off: `netguard-admin models on` turns them on")
+        Some("models are off: `netguard models on` turns them on")
     } else {
         (!ledger.has_room_for_models()).then_some(NO_ROOM_FOR_MODELS)
     }
@@ -77,7 +77,7 @@ fn next_step(ledger: &Ledger, progress: Progress) -> String {
         models.on_trial().or(models.active())
     else {
         return lack(progress).unwrap_or_else(|| match models.newest() {
-            Some(ModelVersion { number, why, .. }) => format!("version {number} is not used: {why}; the next is trained after a day of new samples, or by `netguard-admin models train`"),
+            Some(ModelVersion { number, why, .. }) => format!("version {number} is not used: {why}; the next is trained after a day of new samples, or by `netguard models train`"),
             None => "the first training begins now".to_owned(),
         });
     };
@@ -87,11 +87,11 @@ fn next_step(ledger: &Ledger, progress: Progress) -> String {
             shadow.hours
         ),
         ModelState::Ready if *needs_operator => format!(
-            "the samples of version {number} grew ever stranger: if no attack caused that, run `netguard-admin models activate {number}`"
+            "the samples of version {number} grew ever stranger: if no attack caused that, run `netguard models activate {number}`"
         ),
-        ModelState::Ready => format!(
-            "version {number} has passed its shadow phase: run `netguard-admin models activate {number}`"
-        ),
+        ModelState::Ready => {
+            format!("version {number} has passed its shadow phase: run `netguard models activate {number}`")
+        }
         _ => format!(
             "version {number} raises alerts; a new one is trained every {}, and on drift",
             format_duration(ledger.policy().models.train_every.0)

@@ -28,7 +28,7 @@ pub(super) fn absent(ledger: &Ledger, fleet: &Fleet, now: Timestamp) -> Vec<Host
     let mut hosts: BTreeMap<Vec<&str>, Vec<&str>> = BTreeMap::new();
     roles.into_iter().for_each(|(host, roles)| hosts.entry(roles).or_default().push(host));
     let state = if fleet.silent.is_empty() {
-        "not connected: `netguard status` there gives the remedy. If the machine is gone, use `netguard-admin hosts replace` or `netguard-admin hosts remove`"
+        "not connected: `netguard status` there gives the remedy. If the machine is gone, use `netguard hosts replace` or `netguard hosts remove`"
     } else {
         "in an unknown state, since a coordinator has not answered"
     };
@@ -51,7 +51,7 @@ pub(super) fn critical_alerts(ledger: &Ledger, now: Timestamp) -> Vec<String> {
     open.take(MAX_NAMED)
         .map(|Alert { id, kind, severity, .. }| {
             let critical = if *severity == Severity::Critical { "critical " } else { "" };
-            format!("the {critical}alert {id} ({kind}) is open: see `netguard-admin alerts show {id}`")
+            format!("the {critical}alert {id} ({kind}) is open: see `netguard alerts show {id}`")
         })
         .chain(spared_attackers(ledger, now).into_iter().take(MAX_NAMED))
         .collect()

@@ -32,9 +32,9 @@ fn describe(source: Prefix, host: Option<&str>, alert: AlertId, policy: &Policy)
     }
     if let Some(host) = host {
         return Some(format!(
-            "attacks come from your host {host} ({source}), which is never blocked: see `netguard-admin alerts show {alert}`, and \
+            "attacks come from your host {host} ({source}), which is never blocked: see `netguard alerts show {alert}`, and \
              find the program or pod that sends them. If it passes them on as a node, set `externalTrafficPolicy: Local` in the \
-             Service. Then run `netguard-admin alerts resolve {alert}`"
+             Service. Then run `netguard alerts resolve {alert}`"
         ));
     }
     // A stranger can pose as a proxy in order to be trusted.
@@ -42,7 +42,7 @@ fn describe(source: Prefix, host: Option<&str>, alert: AlertId, policy: &Policy)
         return Some(format!(
             "attacks come from {source}, which is not blocked since many visitors of a website come from it. If the site has a load \
              balancer or a CDN, list the addresses that its provider gives you under the policy's `trusted.fronts`. Otherwise run \
-             `netguard-admin block {source}` and `netguard-admin alerts resolve {alert}`"
+             `netguard block {source}` and `netguard alerts resolve {alert}`"
         ));
     }
     (!policy.blocks_inside(source.address())).then(|| {
@@ -62,7 +62,7 @@ fn command_to_add(setting: &str, members: &[impl Display], source: Prefix) -> St
     let quoted =
         |member: &String| if member.contains(':') { format!("\"{member}\"") } else { member.clone() };
     let members: Vec<_> = members.iter().map(quoted).collect();
-    format!("netguard-admin policy set '{setting}=[{}]'", members.join(", "))
+    format!("netguard policy set '{setting}=[{}]'", members.join(", "))
 }
 
 #[cfg(test)]

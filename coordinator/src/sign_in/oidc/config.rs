@@ -46,7 +46,7 @@ pub struct OidcConfig {
     pub ca_file: Option<PathBuf>,
 }
 
-/// The role of a person, as in `netguard-admin people add --role`.
+/// The role of a person, as in `netguard people add --role`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum PersonRole {

@@ -114,7 +114,7 @@ pub fn leave<'a>(
                 }
                 Err(error) if started.elapsed() > LEAVE_TIMEOUT => {
                     return Err(error.context(format!(
-                    "this coordinator is still a member: run `netguard-admin coordinators remove {}` on another host",
+                    "this coordinator is still a member: run `netguard coordinators remove {}` on another host",
                     node.node_id
                 )));
                 }

@@ -131,14 +131,12 @@ pub enum JoinError {
     #[error(transparent)]
     Unreachable(#[from] ClientError),
     #[error(
-        "no answer within {waited:?}: does the cluster have a leader? The token may be spent: check with `netguard-admin token list`"
+        "no answer within {waited:?}: does the cluster have a leader? The token may be spent: check with `netguard token list`"
     )]
     NoAnswer { waited: Duration },
     #[error("the cluster refused: {}", .0.message())]
     Refused(tonic::Status),
-    #[error(
-        "the token is not for a coordinator: make one with `netguard-admin token create --role coordinator`"
-    )]
+    #[error("the token is not for a coordinator: make one with `netguard token create --role coordinator`")]
     NotACoordinatorToken,
     #[error("the answer is not valid: it contains {what}")]
     InvalidAnswer { what: &'static str },

@@ -37,7 +37,7 @@ pub enum ConvertError {
     #[error("the log is already in {0}")]
     SameStore(StoreKind),
     #[error(
-        "{path} is left from an earlier conversion: remove it with `netguard-coordinator store remove-old` first"
+        "{path} is left from an earlier conversion: remove it with `netguard coordinator store remove-old` first"
     )]
     OldLogExists { path: PathBuf },
     #[error("the copy in {path} differs from the log: is the disk failing? Nothing was changed")]

@@ -40,22 +40,22 @@ impl Problem {
         Self {
             kind: ACTIVITY_TO_REVIEW,
             meaning: "hosts have outgoing activity to review; most of it is ordinary",
-            remedy: "when you have time, read `netguard-admin suspects`, and mark what you know as expected",
+            remedy: "when you have time, read `netguard suspects`, and mark what you know as expected",
         },
         Self {
             kind: AGENT_GONE,
             meaning: "a sensor, responder, decoy or coordinator has not been connected for 5 minutes",
-            remedy: "check its service and its network; `netguard-admin status` names all that are missing",
+            remedy: "check its service and its network; `netguard status` names all that are missing",
         },
         Self {
             kind: "backup.failing",
             meaning: "a coordinator cannot write its daily backup",
-            remedy: "`netguard-admin status` gives the reason; check the free space",
+            remedy: "`netguard status` gives the reason; check the free space",
         },
         Self {
             kind: "block.ineffective",
             meaning: "a blocked attacker still gets answers on a host",
-            remedy: "`netguard-admin status` names the address, the port and what to check",
+            remedy: "`netguard status` names the address, the port and what to check",
         },
         Self {
             kind: "capture.blind",
@@ -70,12 +70,12 @@ impl Problem {
         Self {
             kind: "capture.paused",
             meaning: "an owner has paused the sensor, so it sees no packets",
-            remedy: "`netguard-admin capture` says until when; `netguard-admin capture start` ends the pause",
+            remedy: "`netguard capture` says until when; `netguard capture start` ends the pause",
         },
         Self {
             kind: "channel.failing",
             meaning: "a channel for alerts cannot be used, or does not accept messages",
-            remedy: "`netguard-admin alerts test CHANNEL` gives the reason",
+            remedy: "`netguard alerts test CHANNEL` gives the reason",
         },
         Self {
             kind: "clock.off",
@@ -90,37 +90,37 @@ impl Problem {
         Self {
             kind: "cluster.went_back",
             meaning: "all coordinators were reset to an older state, so confirmed changes are gone",
-            remedy: "check `netguard-admin allowlist list`, `blocklist` and `people list`, and repeat the changes that are missing",
+            remedy: "check `netguard allowlist list`, `blocklist` and `people list`, and repeat the changes that are missing",
         },
         Self {
             kind: "connections.full",
             meaning: "a coordinator refuses agents, since it has as many connections as it may have",
-            remedy: "raise the limit that `netguard-admin status` names, or add two coordinators",
+            remedy: "raise the limit that `netguard status` names, or add two coordinators",
         },
         Self {
             kind: "console.failing",
             meaning: "the web console of a single host, or its assistant, cannot be started",
-            remedy: "correct the address or file that `netguard-admin status` names; after a change of `console` in the settings, restart",
+            remedy: "correct the address or file that `netguard status` names; after a change of `console` in the settings, restart",
         },
         Self {
             kind: CONTENT_WITHDRAWN,
             meaning: "a new rule pack, indicator set or model was taken back from the sensors",
-            remedy: "`netguard-admin packs show NAME` gives the reason; correct the file, and add it again",
+            remedy: "`netguard packs show NAME` gives the reason; correct the file, and add it again",
         },
         Self {
             kind: "decisions.full",
             meaning: "the list of decisions is full, so new attackers are not stopped",
-            remedy: "lift imported decisions with `netguard-admin unblock --origin import`",
+            remedy: "lift imported decisions with `netguard unblock --origin import`",
         },
         Self {
             kind: "decisions.nearly_full",
             meaning: "the list of decisions is nearly full",
-            remedy: "lift imported decisions with `netguard-admin unblock --origin import`, or import shorter lists",
+            remedy: "lift imported decisions with `netguard unblock --origin import`, or import shorter lists",
         },
         Self {
             kind: DECISIONS_WITHHELD,
             meaning: "blocks would cut off many known peers of a host, which spares these peers for ten minutes",
-            remedy: "if the blocks are wrong, lift them with `netguard-admin unblock`; otherwise they take effect by themselves",
+            remedy: "if the blocks are wrong, lift them with `netguard unblock`; otherwise they take effect by themselves",
         },
         Self {
             kind: "decoy.listener_off",
@@ -130,12 +130,12 @@ impl Problem {
         Self {
             kind: "decoy.records_failing",
             meaning: "a decoy writes no records of its sessions",
-            remedy: "`netguard-admin status` gives the reason; check the free space and the permissions",
+            remedy: "`netguard status` gives the reason; check the free space and the permissions",
         },
         Self {
             kind: "decoy.worker_failing",
             meaning: "a decoy cannot answer its clients, so it only counts their connections",
-            remedy: "`netguard-admin status` gives the reason",
+            remedy: "`netguard status` gives the reason",
         },
         Self {
             kind: "disk.short",
@@ -145,32 +145,32 @@ impl Problem {
         Self {
             kind: "ebpf.failing",
             meaning: "the eBPF program is not in place, so only the firewall enforces decisions",
-            remedy: "`netguard-admin status` gives the reason and what to change",
+            remedy: "`netguard status` gives the reason and what to change",
         },
         Self {
             kind: ENFORCEMENT_STOPPED,
             meaning: "`panic` has switched enforcement off, so nothing is blocked on this host",
-            remedy: "run `netguard-responder resume` there",
+            remedy: "run `netguard resume` there",
         },
         Self {
             kind: ENFORCEMENT_OFF,
             meaning: "the policy has left the mode `enforce`, so new attackers are only reported",
-            remedy: "`netguard-admin policy history` says who changed it; `netguard-admin policy rollback` takes that back",
+            remedy: "`netguard policy history` says who changed it; `netguard policy rollback` takes that back",
         },
         Self {
             kind: ENROLMENT_REFUSED,
             meaning: "a host tried to enrol, and was refused",
-            remedy: "if it is yours, give it a new token from `netguard-admin token create`",
+            remedy: "if it is yours, give it a new token from `netguard token create`",
         },
         Self {
             kind: EVENTS_EXPIRING,
             meaning: "events are deleted soon that an output has not sent",
-            remedy: "`netguard-admin outputs` says why it does not send",
+            remedy: "`netguard outputs` says why it does not send",
         },
         Self {
             kind: "evidence.ignored",
             meaning: "the evidence of a sensor is ignored, since it was malformed or about other networks",
-            remedy: "`netguard-admin sensors` gives the reason",
+            remedy: "`netguard sensors` gives the reason",
         },
         Self {
             kind: "evidence.invalid",
@@ -185,12 +185,12 @@ impl Problem {
         Self {
             kind: "feed.failing",
             meaning: "a feed cannot be fetched or read, so its entries grow old",
-            remedy: "`netguard-admin feeds show NAME` gives the reason",
+            remedy: "`netguard feeds show NAME` gives the reason",
         },
         Self {
             kind: "feed.held",
             meaning: "a feed has changed more than is plausible, so its earlier entries stay in use",
-            remedy: "check `netguard-admin feeds show NAME`, then run `netguard-admin feeds accept NAME`",
+            remedy: "check `netguard feeds show NAME`, then run `netguard feeds accept NAME`",
         },
         Self {
             kind: "feed.names_unseen",
@@ -200,27 +200,27 @@ impl Problem {
         Self {
             kind: "feed.not_blocking",
             meaning: "a feed does not block all that it lists",
-            remedy: "`netguard-admin feeds show NAME` gives the reason",
+            remedy: "`netguard feeds show NAME` gives the reason",
         },
         Self {
             kind: "feed.stale",
             meaning: "a feed has missed three fetches",
-            remedy: "run `netguard-admin feeds refresh NAME`",
+            remedy: "run `netguard feeds refresh NAME`",
         },
         Self {
             kind: "feed.unused",
             meaning: "a sensor cannot use the entries of a feed",
-            remedy: "`netguard-admin status` gives the reason",
+            remedy: "`netguard status` gives the reason",
         },
         Self {
             kind: FIREWALL_BYPASSED,
             meaning: "an eBPF program or a filter handles packets before the firewall, so blocks may not stop them",
-            remedy: "`netguard-admin status` names it; block at a reverse proxy or in front of the host, or list it under `accept_bypass`",
+            remedy: "`netguard status` names it; block at a reverse proxy or in front of the host, or list it under `accept_bypass`",
         },
         Self {
             kind: FIREWALL_CHANGED,
             meaning: "another program changed the firewall, and the responder has not restored it",
-            remedy: "check `netguard-admin responders`, and the log of the responder",
+            remedy: "check `netguard responders`, and the log of the responder",
         },
         Self {
             kind: "flow.emergency",
@@ -235,7 +235,7 @@ impl Problem {
         Self {
             kind: "heartbeat.failing",
             meaning: "the address of `heartbeat` cannot be called",
-            remedy: "`netguard-admin status` gives the reason",
+            remedy: "`netguard status` gives the reason",
         },
         Self {
             kind: "history.failing",
@@ -250,7 +250,7 @@ impl Problem {
         Self {
             kind: "host.unknown",
             meaning: "a host has a certificate of this fleet, but is not in the restored backup, so it is not protected",
-            remedy: "run `netguard join -` there, and paste a token from `netguard-admin token create`",
+            remedy: "run `netguard join -` there, and paste a token from `netguard token create`",
         },
         Self {
             kind: IDENTITY_COPIED,
@@ -265,22 +265,22 @@ impl Problem {
         Self {
             kind: "log.hides_clients",
             meaning: "a log names a proxy instead of its clients, so their attacks are not stopped",
-            remedy: "`netguard-admin status` names the log and the setting",
+            remedy: "`netguard status` names the log and the setting",
         },
         Self {
             kind: "log.not_read",
             meaning: "a service or a pack has no log that is read, so its attacks are not detected",
-            remedy: "`netguard-admin status` names it and what to change",
+            remedy: "`netguard status` names it and what to change",
         },
         Self {
             kind: "log.not_understood",
             meaning: "the lines of a log are not understood, so attacks in it are not detected",
-            remedy: "`netguard-admin status` names the log and what to change",
+            remedy: "`netguard status` names the log and what to change",
         },
         Self {
             kind: "log.unreadable",
             meaning: "a log cannot be read, so attacks in it are not detected",
-            remedy: "`netguard-admin status` names the log and what to change",
+            remedy: "`netguard status` names the log and what to change",
         },
         Self {
             kind: "metrics.failing",
@@ -290,7 +290,7 @@ impl Problem {
         Self {
             kind: MODEL_WITHDRAWN,
             meaning: "the active model raises no alerts any more, since the fleet changed or its file is lost",
-            remedy: "check `netguard-admin detections` for an attack; `netguard-admin models` says what happens next",
+            remedy: "check `netguard detections` for an attack; `netguard models` says what happens next",
         },
         Self {
             kind: "memory.nearly-full",
@@ -300,42 +300,42 @@ impl Problem {
         Self {
             kind: "models.failing",
             meaning: "samples cannot be stored, a training failed, or a sensor cannot use a model",
-            remedy: "`netguard-admin status` gives the reason; detection rules are not affected",
+            remedy: "`netguard status` gives the reason; detection rules are not affected",
         },
         Self {
             kind: "networks.unconfirmed",
             meaning: "the sensor reports networks that no admin has accepted",
-            remedy: "if they are right, run `netguard-admin agents accept-networks HOST`",
+            remedy: "if they are right, run `netguard agents accept-networks HOST`",
         },
         Self {
             kind: NOT_EFFECTIVE,
             meaning: "a decision does not hold on a host",
-            remedy: "`netguard-admin responders` gives the reason",
+            remedy: "`netguard responders` gives the reason",
         },
         Self {
             kind: "output.paused",
             meaning: "an output cannot send until a file, a credential or a setting is corrected",
-            remedy: "`netguard-admin status` gives the reason; its events wait",
+            remedy: "`netguard status` gives the reason; its events wait",
         },
         Self {
             kind: "output.waiting",
             meaning: "the target of an output has accepted no events for 30 seconds",
-            remedy: "check the target; `netguard-admin outputs` gives the reason, and its events wait",
+            remedy: "check the target; `netguard outputs` gives the reason, and its events wait",
         },
         Self {
             kind: "pack.incomplete",
             meaning: "parsers or rules of a pack are off",
-            remedy: "`netguard-admin packs show NAME` lists them; correct the pack, and add it again",
+            remedy: "`netguard packs show NAME` lists them; correct the pack, and add it again",
         },
         Self {
             kind: "access.not_enforced",
             meaning: "an access rule is not in force on some host",
-            remedy: "`netguard-admin access` gives the reason and what to change",
+            remedy: "`netguard access` gives the reason and what to change",
         },
         Self {
             kind: "access.ranges_outdated",
             meaning: "the addresses of a country, an autonomous system or a list are missing or old",
-            remedy: "`netguard-admin access` gives the reason and what to change",
+            remedy: "`netguard access` gives the reason and what to change",
         },
         Self {
             kind: "allowlist.name_failing",
@@ -365,12 +365,12 @@ impl Problem {
         Self {
             kind: "proxy.unchecked",
             meaning: "the configuration of nginx cannot be read, so NetGuard's lines may switch off a login unnoticed",
-            remedy: "`netguard-admin status` names the file; set `forward_auth.nginx_config`",
+            remedy: "`netguard status` names the file; set `forward_auth.nginx_config`",
         },
         Self {
             kind: "proxy.unsafe",
             meaning: "NetGuard's lines in a web server are outdated, cannot work, or conflict with a site, so visitors may pass who should not",
-            remedy: "`netguard-admin status` names the file, the line and what to change",
+            remedy: "`netguard status` names the file, the line and what to change",
         },
         Self {
             kind: "records.failing",
@@ -385,22 +385,22 @@ impl Problem {
         Self {
             kind: ROLLOUT_REVERTED,
             meaning: "a large change harmed the first hosts, and was taken back",
-            remedy: "`netguard-admin rollouts` gives the reason; correct the change before you repeat it",
+            remedy: "`netguard rollouts` gives the reason; correct the change before you repeat it",
         },
         Self {
             kind: "rules.unloadable",
             meaning: "saved iptables rules would not load at the next boot",
-            remedy: "`netguard-admin status` names the file and what to change",
+            remedy: "`netguard status` names the file and what to change",
         },
         Self {
             kind: "sensor.quota",
             meaning: "a sensor has reached its quota of decisions, so further ones do not hold on other hosts",
-            remedy: "if it is stolen, revoke it and run `netguard-admin unblock --sensor HOST --yes`; otherwise raise `max_decisions_per_sensor` in the policy",
+            remedy: "if it is stolen, revoke it and run `netguard unblock --sensor HOST --yes`; otherwise raise `max_decisions_per_sensor` in the policy",
         },
         Self {
             kind: "ssh.sessions_unseen",
             meaning: "SSH sessions are not recognised, so the address of a logged-in user can be blocked",
-            remedy: "`netguard-admin status` gives the reason; or exempt such addresses with `netguard-admin allowlist add`",
+            remedy: "`netguard status` gives the reason; or exempt such addresses with `netguard allowlist add`",
         },
         Self {
             kind: "store_failed",
@@ -410,7 +410,7 @@ impl Problem {
         Self {
             kind: "trusted.too_wide",
             meaning: "a trusted list of the policy contains a large part of the Internet, so attacks from there are ignored",
-            remedy: "list only your own systems there, with `netguard-admin policy set`",
+            remedy: "list only your own systems there, with `netguard policy set`",
         },
         Self {
             kind: "uplink.shedding",
@@ -459,7 +459,7 @@ mod tests {
         let manual = include_str!("../../../../docs/reference/alerts.md");
         let row =
             |Problem { kind, meaning, remedy }: &Problem| format!("| `{kind}` | {meaning} | {remedy} |\n");
-        let rows = Problem::ALL.iter().map(row).collect::<String>().replace("netguard-admin ", "netguard ");
+        let rows = Problem::ALL.iter().map(row).collect::<String>();
         assert!(manual.contains(&rows), "docs/reference/alerts.md needs these rows:\n{rows}");
     }
 

@@ -53,7 +53,7 @@ impl ModelSettings {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Activation {
-    /// By `netguard-admin models activate`.
+    /// By `netguard models activate`.
     Manual,
     /// As soon as it has passed its shadow phase.
     Auto,

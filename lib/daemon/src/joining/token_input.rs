@@ -17,7 +17,7 @@ pub struct TokenOptions {
     /// `-` reads the token from standard input; other users could read a token that stands here [default: prompt for it]
     #[arg(long, env = "NETGUARD_TOKEN", hide_env_values = true)]
     token: Option<String>,
-    /// File with the token from `netguard-admin token create`
+    /// File with the token from `netguard token create`
     #[arg(long, env = "NETGUARD_TOKEN_FILE", value_name = "FILE", conflicts_with = "token")]
     token_file: Option<PathBuf>,
 }

@@ -79,12 +79,12 @@ fn files_are_merged_in_their_order_with_any_line_ends() {
     assert_eq!(
         first.shell_commands(),
         [
-            "netguard-admin allowlist add 10.0.0.0/8 --reason 'ignoreip of fail2ban'",
-            "netguard-admin allowlist add 192.0.2.0/24 --reason 'ignoreip of fail2ban'",
-            "netguard-admin allowlist add home.example --reason 'ignoreip of fail2ban'",
-            "netguard-admin packs add ./fail2ban-shop",
-            "netguard-admin policy set kinds.fail2ban-shop/failures.ttl_seconds=5400",
-            "netguard-admin import ./bans.csv",
+            "netguard allowlist add 10.0.0.0/8 --reason 'ignoreip of fail2ban'",
+            "netguard allowlist add 192.0.2.0/24 --reason 'ignoreip of fail2ban'",
+            "netguard allowlist add home.example --reason 'ignoreip of fail2ban'",
+            "netguard packs add ./fail2ban-shop",
+            "netguard policy set kinds.fail2ban-shop/failures.ttl_seconds=5400",
+            "netguard import ./bans.csv",
         ]
     );
     assert!(first.to_string().contains("[shop] ignoreip office.example"));

@@ -19,7 +19,7 @@ pub trait Stored: Sized + Serialize + DeserializeOwned {
 /// A value that a cluster of an older version cannot store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{0} needs a newer version of the cluster: `netguard-admin coordinators upgrade` raises it when all coordinators run a newer program"
+    "{0} needs a newer version of the cluster: `netguard coordinators upgrade` raises it when all coordinators run a newer program"
 )]
 pub struct NeedsUpgrade(pub &'static str);
 

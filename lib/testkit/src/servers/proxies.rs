@@ -1,4 +1,4 @@
-//! Puts the lines of `netguard-admin proxy-config`, unchanged, into whole configurations of real reverse proxies.
+//! Puts the lines of `netguard proxy-config`, unchanged, into whole configurations of real reverse proxies.
 
 use std::{
     fs, io,

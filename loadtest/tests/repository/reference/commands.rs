@@ -173,6 +173,6 @@ fn the_help_fits_a_terminal_and_everyday_commands_have_examples() {
     let admin = netguard_admin::Cli::command();
     for name in netguard_admin::EVERYDAY_COMMANDS.split(' ') {
         let examples = admin.find_subcommand(name).unwrap().get_after_help().unwrap_or_default().to_string();
-        assert!(examples.contains(&format!("netguard-admin {name}")), "`{name}` has no example");
+        assert!(examples.contains(&format!("netguard {name}")), "`{name}` has no example");
     }
 }

@@ -32,7 +32,7 @@ const TYPE_NAMES: [(&str, &str); 2] =
 const POLICY: &str = "
 ## Policy
 
-The policy is one document for the whole fleet: `netguard-admin policy show` prints it, `policy apply` replaces it, and `policy set`
+The policy is one document for the whole fleet: `netguard policy show` prints it, `policy apply` replaces it, and `policy set`
 changes single settings. The names of the kinds and their defaults are in [detection](detection.md).
 
 ";

@@ -253,10 +253,7 @@ impl Email {
         for recipient in &self.recipients {
             builder = builder.to(recipient.clone());
         }
-        let mut message =
-            builder.body(notice.with_link(
-                &parts(&netguard_daemon::terminal::for_reader(&notice.text), MAX_TEXT, 1).concat(),
-            ))?;
+        let mut message = builder.body(notice.with_link(&parts(&notice.text, MAX_TEXT, 1).concat()))?;
         // Prevents automatic replies, such as absence notes.
         let name = HeaderName::new_from_ascii_str("Auto-Submitted");
         message.headers_mut().insert_raw(HeaderValue::new(name, "auto-generated".to_owned()));

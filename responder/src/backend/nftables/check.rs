@@ -73,7 +73,7 @@ fn table_state(nftables: &mut Nftables) -> Result<String, String> {
         return Err(BackendError::SwitchedOff.to_string());
     }
     let Some(listing) = nftables.list().map_err(|error| error.to_string())? else {
-        return Ok("not created yet: `netguard-responder run` creates it".to_owned());
+        return Ok("not created yet: `netguard responder run` creates it".to_owned());
     };
     let config = RulesetConfig {
         throttle_per_minute: listing.throttle_per_minute().unwrap_or(20),

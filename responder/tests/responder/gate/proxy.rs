@@ -1,4 +1,4 @@
-//! Runs the reverse proxies with the lines of `netguard-admin proxy-config`.
+//! Runs the reverse proxies with the lines of `netguard proxy-config`.
 
 use crate::gate::BALANCER;
 use netguard_access::Proxy;

@@ -19,7 +19,7 @@ const RING_BYTES: usize = 8 << 20;
 const SNAP_LENGTH: u32 = 65_550;
 /// The longest wait for packets, after which the time and the pause are checked.
 const IDLE: Timespec = Timespec { tv_sec: 0, tv_nsec: 20_000_000 };
-const PAUSED: &str = "its capture is paused: `netguard-admin capture start` resumes it";
+const PAUSED: &str = "its capture is paused: `netguard capture start` resumes it";
 
 pub(super) struct Recording {
     options: CaptureOptions,

@@ -114,7 +114,7 @@ impl Comparison<'_> {
     }
 
     pub(super) fn of_listener(&self, listener: &Listener) -> LogFault {
-        let add_pack = "add a pack for it with `netguard-admin packs add`";
+        let add_pack = "add a pack for it with `netguard packs add`";
         let how = match listener.services.as_slice() {
             [service] if self.is_parsed(service) => service.how_to_read(),
             [service] if self.is_read_on_host(service) => format!("no parser takes its lines: {add_pack}"),

@@ -65,7 +65,7 @@ impl ZeekJudge {
         };
         if line.read_at.since(row.end) > MAX_AGE {
             return Err(
-                "its flows ended more than an hour ago: check Zeek's clock, or use `netguard-sensor --read`"
+                "its flows ended more than an hour ago: check Zeek's clock, or use `netguard sensor --read`"
                     .into(),
             );
         }

@@ -18,7 +18,7 @@ pub(in crate::logs) fn hidden_behind(proxy: IpAddr, is_of_pod: bool) -> LogFault
         None => String::new(),
     };
     let why = format!("many clients come from {proxy}, {what}so nobody is blocked for their attacks");
-    let trust = |front: &str| format!("run `netguard-admin policy set 'trusted.fronts=[{front}]'`");
+    let trust = |front: &str| format!("run `netguard policy set 'trusted.fronts=[{front}]'`");
     let own = if proxy.is_ipv6() { format!("\"{proxy}\"") } else { proxy.to_string() };
     let remedy = match cdn {
         _ if is_of_pod => "if that is a node, set `externalTrafficPolicy: Local` in the Service; behind a balancer of yours, use the PROXY \

@@ -66,10 +66,10 @@ fn describe(Leak { source, port, .. }: Leak) -> String {
             "through a reverse proxy: let that use `forward_auth` or a bouncer".to_owned()
         }
         _ => format!(
-            "at port {port}: check `netguard-responder preflight`; guests on a bridge need `net.bridge.bridge-nf-call-iptables=1`"
+            "at port {port}: check `netguard responder preflight`; guests on a bridge need `net.bridge.bridge-nf-call-iptables=1`"
         ),
     };
-    format!("{source} was blocked, and still got answers {place}. Then run `netguard-admin forget {source}`")
+    format!("{source} was blocked, and still got answers {place}. Then run `netguard forget {source}`")
 }
 
 impl SensorSession {

@@ -60,7 +60,7 @@ impl FileError {
             ),
             Self::NotRegular(_) => "set logs.files[].path to a regular file".to_owned(),
             Self::Compressed => format!(
-                "set logs.files[].path to the log that is being written; `netguard-sensor logs explain {}` shows what this file contains",
+                "set logs.files[].path to the log that is being written; `netguard sensor logs explain {}` shows what this file contains",
                 path.display()
             ),
             Self::Missing if is_in_image() => {
