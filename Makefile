@@ -116,7 +116,7 @@ logs-test:
 	scripts/setup/unpack.sh crowdsec
 	scripts/setup/install-shop.sh
 	@failed=; for command in "logs rotate" "logs fleet" "logs latency" "logs hub --data $(NETGUARD_DATA)" "logs compare" \
-		"bench capture --logs --rounds 9 --lasting 2s" "shop --without-attackers --quiet-seconds 600"; do \
+		"shop --without-attackers --quiet-seconds 600"; do \
 		echo "netguard-lab $$command"; \
 		scripts/as-root.sh target/release/netguard-lab $$command --json || failed="$$failed, $$command"; \
 	done; [ -z "$$failed" ] || { echo "failed:$${failed#,}"; exit 1; }
@@ -137,7 +137,6 @@ console-test:
 	@set -e; for peer in browser oidc mcp openapi; do scripts/peers/$$peer.sh; done
 	target/release/netguard-lab console --routes
 	scripts/as-root.sh target/release/netguard-lab console --json
-	scripts/as-root.sh target/release/netguard-lab report --events 1000000 --json
 
 intel-test:
 	$(BUILD_LAB)
@@ -181,7 +180,6 @@ access-test:
 	scripts/setup/unpack.sh locations
 	scripts/setup/install-packages.sh chromium firefox-esr lynx python3-scrapy pebble certbot dnsmasq-base libnss-wrapper
 	scripts/as-root.sh target/release/netguard-lab access --json
-	target/release/netguard-lab bench gate --entries 100000 --json
 
 host-test:
 	$(BUILD_LAB)

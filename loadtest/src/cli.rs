@@ -13,12 +13,10 @@ use crate::{
     latency::{self, LatencyArgs},
     learn::{self, LearnArgs},
     logs::{self, LogsArgs},
-    memory::{self, MemoryArgs},
     outputs::{
         self, OutputsArgs,
         emitter::{self, EmitterArgs},
     },
-    report::{self, ReportArgs},
     responders::{
         self, RespondersArgs,
         measurement_process::{self, MeasurementArgs},
@@ -69,8 +67,6 @@ pub enum Command {
     Latency(LatencyArgs),
     /// Attack hosts in ways that only their logs show, and compare the result with CrowdSec's.
     Logs(LogsArgs),
-    /// Measure the memory and processor time of idle daemons.
-    Memory(MemoryArgs),
     /// Send events to the systems that people use, also while relays, leaders and targets fail.
     Outputs(OutputsArgs),
     /// Write the manual pages and shell completions of every program, for a package.
@@ -81,8 +77,6 @@ pub enum Command {
     Decoys(DecoysArgs),
     /// Measure learned models beside a simple rule, scikit-learn and PyOD: ranking, false alarms, poisoning, cost.
     Learn(LearnArgs),
-    /// Measure the overview of a long history beside one plain pass over its events, and the coordinator's memory.
-    Report(ReportArgs),
     /// Measure the responder's firewall backends: conformance, speed, gaps in protection, repair, memory.
     Responders(RespondersArgs),
     /// Kill, disconnect, upgrade and uninstall responders at random, and check for gaps in protection and
@@ -131,7 +125,6 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::SimulateHosts(args) => exit_code(runtime()?.block_on(simulator::run(args))),
         Command::Latency(args) => as_root(latency::run(&args)),
         Command::Logs(args) => as_root(logs::run(&args)),
-        Command::Memory(args) => as_root(memory::run(&args)),
         Command::Outputs(args) => as_root(outputs::run(&args)),
         Command::Pages(args) => exit_code(pages::run(&args)),
         Command::Decoys(args) => {
@@ -143,7 +136,6 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             become_root()?;
             intel::run(&args)
         }
-        Command::Report(args) => as_root(report::run(&args)),
         Command::Responders(args) => as_root(responders::run(&args)),
         Command::ResponderPart(args) => exit_code(runtime()?.block_on(measurement_process::run(&args))),
         Command::Schedules(args) => as_root(schedules::run(&args)),

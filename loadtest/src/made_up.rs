@@ -1,4 +1,4 @@
-//! A made-up fleet with two weeks of attacks behind it, for pictures and checks of the console, and for measuring reports.
+//! A made-up fleet with two weeks of attacks behind it, for pictures and checks of the console and of reports.
 //!
 //! Only the evidence is made up. The real judge and ledger decide on it, and a real coordinator and console show it.
 //!
@@ -9,6 +9,7 @@ pub(crate) mod attacks;
 pub(crate) mod counts;
 pub(crate) mod decoys;
 mod models;
+pub mod month;
 pub(crate) mod past;
 pub(crate) mod places;
 pub(crate) mod site;

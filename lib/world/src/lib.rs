@@ -15,7 +15,6 @@ pub mod host_files;
 pub mod memory_limit;
 pub mod mounts;
 pub mod namespace;
-pub mod pair;
 pub mod process;
 pub mod tap;
 pub mod tools;

@@ -6,7 +6,7 @@ use super::{
     stage::Stage,
     visitor::Visitor,
 };
-use crate::{bench::capture::cpu_time::cpu_time_of_threads, figures::Percentiles};
+use crate::{cpu_time::cpu_time_of_threads, figures::Percentiles};
 use anyhow::ensure;
 use std::time::Instant;
 use tokio::task::JoinSet;

@@ -3,7 +3,7 @@
 
 use super::rule_set::RuleSet;
 use crate::{
-    bench::capture::cpu_time::cpu_time_of_threads,
+    cpu_time::cpu_time_of_threads,
     fleet::path_to_string,
     memory::memory_kib,
     world::{namespace::Namespace, process::Process},

@@ -31,8 +31,6 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 pub(crate) struct Site {
     pub(crate) console: Console,
     pub(crate) coordinators: Coordinators,
-    /// When the history was written, and the coordinator started.
-    pub(crate) started: Instant,
 }
 
 impl Site {
@@ -51,17 +49,15 @@ impl Site {
         fs::write(&path, database).with_context(|| format!("cannot write {}", path.display()))?;
         let (telemetry, settings) =
             (Telemetry::with_log_filter(log), json!({ "geoip": [path_to_string(&path)?] }));
-        let mut started = Instant::now();
         let prepare = |data_dir: &Path| {
             write_history(data_dir, NODE, events)?;
-            started = Instant::now();
             anyhow::Ok(())
         };
         let coordinators =
             Coordinators::start_prepared(world, binaries, &telemetry, 1, &settings, prepare).await?;
         let port = consoles::open_port().context("the console has no port")?;
         let console = Console::start(world, binaries, &coordinators.admin, port, log).await?;
-        Ok(Self { console, coordinators, started })
+        Ok(Self { console, coordinators })
     }
 
     /// Waits until the report of 30 days has at least this number of decisions, and returns its totals.

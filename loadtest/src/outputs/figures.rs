@@ -10,7 +10,7 @@ mod rsyslog_trial;
 
 use super::{OutputsArgs, emitter::Emitter};
 use crate::{
-    bench::capture::cpu_time::cpu_time_of_threads,
+    cpu_time::cpu_time_of_threads,
     figures::{finish, write_section},
     fleet::{Binaries, Telemetry, coordinators::Coordinators},
     memory::memory_mib,

@@ -1,6 +1,6 @@
 //! A sender, and a host that receives its datagrams over a veth pair.
 
-use crate::bench::capture::cpu_time::cpu_time_of_this_thread;
+use crate::cpu_time::cpu_time_of_this_thread;
 use anyhow::Context as _;
 use netguard_testkit::{
     network::{Network, inside, ip},

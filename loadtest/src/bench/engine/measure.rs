@@ -5,7 +5,7 @@
 //! state from round to round, like a sensor that runs for a long time.
 
 use super::recording::Recording;
-use crate::bench::capture::cpu_time;
+use crate::cpu_time;
 use netguard_core::{evidence::EvidenceRecord, time::Timestamp};
 use netguard_detect::application::ApplicationLimits;
 use netguard_sensor::pipeline::{FLUSH_INTERVAL, Pipeline, PipelineSettings};

@@ -2,7 +2,7 @@
 
 use super::{load::BROWSER, server::Server, usage::Usage};
 use crate::{
-    bench::capture::cpu_time::cpu_time_of_this_thread,
+    cpu_time::cpu_time_of_this_thread,
     figures::Quartiles,
     world::{World, benchmark_address},
 };

@@ -1,7 +1,7 @@
 //! Reads from /proc what processes and the whole machine have used.
 
 use crate::{
-    bench::capture::cpu_time::cpu_time_of_threads,
+    cpu_time::cpu_time_of_threads,
     memory::{memory_mib, number_in},
     world::process::Process,
 };

@@ -2,7 +2,7 @@
 
 use super::{super::rule_set::RuleSet, CompareArgs, one_probe_each, ordinary};
 use crate::{
-    bench::capture::cpu_time::cpu_time_of_threads,
+    cpu_time::cpu_time_of_threads,
     fleet::{Binaries, Fleet, POLL_INTERVAL, admin_program::AdminProgram, hosts::SENSOR_METRICS},
     memory::memory_mib,
     web::{nginx::ACCESS_LOG, page},

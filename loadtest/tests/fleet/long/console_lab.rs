@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
 use crate::lab;
+use netguard_lab::{made_up::month::Month, world::in_world_with_hosts};
 use netguard_testkit::requirements::{has_programs, has_root};
 use serde_json::json;
 use std::path::Path;
@@ -37,12 +38,15 @@ fn the_first_four_questions_are_answered_with_the_numbers_of_the_events() {
     assert_eq!(json!([figures["questions_answered"], figures["histories_shown"]]), json!([4, 5]));
 }
 
-#[test]
-fn the_report_of_thirty_days_has_the_counts_that_were_made() {
+#[tokio::test]
+async fn the_report_of_thirty_days_has_the_counts_that_were_made() -> anyhow::Result<()> {
     if !has_root() {
-        return;
+        return Ok(());
     }
-    let figures = lab::run(&["report", "--events", "5000", "--requests", "2"]).figures;
-    assert_eq!((&figures["ok"], &figures["problems"]), (&json!(true), &json!([])), "{figures:#}");
-    assert!(figures["histories"][1]["reported"]["decisions"].as_u64().unwrap() > 500, "{figures:#}");
+    let binaries = lab::binaries()?;
+    let month = in_world_with_hosts(0, async |world| Month::report(world, &binaries, 5_000).await).await?;
+    assert_eq!(month.reported, month.counted);
+    assert!(month.reported.decisions > 500, "{:?}", month.reported);
+    assert!(month.overview.contains("Attackers over time"), "the overview has no chart: {}", month.overview);
+    Ok(())
 }

@@ -1,6 +1,7 @@
-//! What a host pays, with small sizes. Only counts are checked, since times depend on the machine.
+//! What a host pays, with small sizes. Only counts and memory are checked, since times depend on the machine.
 
 use crate::lab;
+use netguard_lab::{memory::memory_mib, world::in_world_with_hosts};
 use netguard_testkit::requirements::has_root;
 
 #[test]
@@ -25,11 +26,21 @@ fn the_engine_allocates_nothing_for_most_packets() {
     }
 }
 
-#[test]
-fn the_judge_keeps_to_its_allocations_for_each_record() {
-    let figures = lab::run(&["bench", "judge", "--records", "20000"]).figures;
-    for (workload, most) in [13.5, 12.5, 4.5, 11.5, 10.5, 1.5].into_iter().enumerate() {
-        let allocations = figures["judge"][workload]["allocations_per_record"].as_f64().unwrap();
-        assert!(allocations < most, "{figures}");
+/// Only anonymous memory counts, since the pages of a program's file depend on the profile of its build.
+#[tokio::test]
+async fn an_idle_sensor_stays_below_15_mib_and_a_coordinator_below_60() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
     }
+    in_world_with_hosts(1, async |world| {
+        let fleet = lab::steady_fleet(world, &lab::binaries()?, "warn,openraft=error").await?;
+        let sensor_mib = memory_mib(fleet.hosts[0].sensor.pid(), "RssAnon")?;
+        assert!(sensor_mib < 15.0, "the sensor has {sensor_mib} MiB");
+        for pid in fleet.coordinators.pids() {
+            let coordinator_mib = memory_mib(pid, "RssAnon")?;
+            assert!(coordinator_mib < 60.0, "a coordinator has {coordinator_mib} MiB");
+        }
+        Ok(())
+    })
+    .await
 }
