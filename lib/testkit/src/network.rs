@@ -1,20 +1,28 @@
-//! Hosts in network namespaces with links between them, for tests with real packets.
+//! Hosts in network namespaces with links between them, for tests with real packets and for the lab.
 
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+use crate::programs::{self, PATH, output_of, wait_until_gone};
+use rustix::{
+    process::Signal,
+    thread::{LinkNameSpaceType, move_into_link_name_space},
+};
 use std::{
     fs::{self, File},
-    io::{self, Write as _},
+    io,
     os::fd::AsFd as _,
     panic::resume_unwind,
-    process::{self, Command, Stdio},
+    process::{self, Command},
     sync::atomic::{AtomicU32, Ordering},
     thread::{self, JoinHandle},
+    time::Duration,
 };
+
+/// How long the kernel may take to end killed processes.
+const KILL_DEADLINE: Duration = Duration::from_secs(5);
 
 /// Number of hosts that this process has created.
 static HOSTS: AtomicU32 = AtomicU32::new(0);
 
-/// Some hosts. Their namespaces are deleted when this is dropped, also after a failure.
+/// Some hosts. Their processes are killed and their namespaces deleted when this is dropped, also after a failure.
 #[derive(Debug, Default)]
 pub struct Network {
     namespaces: Vec<String>,
@@ -30,12 +38,20 @@ pub struct LinkEnd<'a> {
 }
 
 impl Network {
+    /// Creates empty namespaces with exactly these names. They inherit settings from that of the calling thread.
+    ///
+    /// Errors: this needs root and `ip`.
+    pub fn add_namespaces(&mut self, names: &[&str]) -> io::Result<()> {
+        self.namespaces.extend(names.iter().map(|name| (*name).to_owned()));
+        let commands: String = names.iter().map(|name| format!("netns add {name}\n")).collect();
+        run_ip(&["-batch", "-"], Some(&commands)).map(drop)
+    }
+
     /// Adds a host without links, and returns the name of its namespace.
     pub fn add_host(&mut self, name: &str) -> String {
         let number = HOSTS.fetch_add(1, Ordering::Relaxed);
         let namespace = format!("ng-test-{}-{number}-{name}", process::id());
-        run(&["ip", "netns", "add", &namespace]);
-        self.namespaces.push(namespace.clone());
+        self.add_namespaces(&[&namespace]).unwrap();
         inside(&namespace, || {
             // So that link-local addresses can be used at once too.
             for interfaces in ["all", "default"] {
@@ -67,31 +83,52 @@ impl Network {
 
 impl Drop for Network {
     fn drop(&mut self) {
-        for namespace in &self.namespaces {
-            let _ = Command::new("ip").args(["netns", "delete", namespace]).output();
+        remove(&self.namespaces);
+    }
+}
+
+/// Returns the names of all namespaces of this machine.
+pub fn namespaces() -> io::Result<Vec<String>> {
+    let listed = run_ip(&["netns", "list"], None)?;
+    Ok(listed.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect())
+}
+
+/// Kills the processes in these namespaces, and deletes the namespaces. Continues after a failure.
+pub fn remove(namespaces: &[String]) {
+    let mut killed = Vec::new();
+    for namespace in namespaces {
+        let pids = run_ip(&["netns", "pids", namespace], None).unwrap_or_default();
+        // This process can be inside too.
+        let others =
+            pids.lines().filter_map(|line| line.trim().parse().ok()).filter(|pid| *pid != process::id());
+        killed.extend(others.filter_map(|pid| programs::signal(pid, Signal::KILL)));
+    }
+    wait_until_gone(&killed, KILL_DEADLINE);
+    for namespace in namespaces {
+        if let Err(error) = run_ip(&["netns", "delete", namespace], None) {
+            eprintln!("{error}");
         }
     }
 }
 
 /// Runs a program with its arguments, which has to succeed. Returns its output.
 pub fn run(command: &[&str]) -> String {
-    let output = Command::new(command[0]).args(&command[1..]).output().unwrap();
-    assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
+    output_of(Command::new(command[0]).args(&command[1..]), &command.join(" "), None).unwrap()
 }
 
 /// Runs commands of `ip` in a namespace, one a line. All of them have to succeed.
 pub fn ip(namespace: &str, commands: &str) {
-    let mut process = Command::new("ip")
-        .args(["-n", namespace, "-batch", "-"])
-        .stdin(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    // If it ends early, it reports the reason on its standard error.
-    let _ = process.stdin.take().unwrap().write_all(commands.as_bytes());
-    let output = process.wait_with_output().unwrap();
-    assert!(output.status.success(), "{commands}: {}", String::from_utf8_lossy(&output.stderr));
+    try_ip(namespace, commands).unwrap_or_else(|error| panic!("{commands}: {error}"));
+}
+
+/// Runs commands of `ip` in a namespace, one a line, until one fails. Returns their output.
+pub fn try_ip(namespace: &str, commands: &str) -> io::Result<String> {
+    run_ip(&["-n", namespace, "-batch", "-"], Some(commands))
+}
+
+fn run_ip(arguments: &[&str], input: Option<&str>) -> io::Result<String> {
+    let name = format!("ip {}", arguments.join(" "));
+    output_of(Command::new("ip").env("PATH", PATH).args(arguments), &name, input)
 }
 
 /// Moves the calling thread into a namespace. Threads and processes that it starts later are there too.

@@ -4,7 +4,7 @@
 //! leftovers of a dead one can be recognised. Dropping the world ends all processes in it and removes all its
 //! namespaces.
 //!
-//! Tests of a single program need only a host or two with links: `netguard_testkit::network`.
+//! `netguard_testkit::network` creates and removes the namespaces. Tests that need only a host or two use it directly.
 
 #![allow(clippy::print_stdout, reason = "the lab reports to a terminal")]
 
@@ -20,7 +20,8 @@ pub mod tap;
 pub mod tools;
 
 use anyhow::{Context, bail};
-use namespace::{Namespace, ip, ip_batch};
+use namespace::Namespace;
+use netguard_testkit::network::{self, Network, try_ip};
 use rustix::fs::{FlockOperation, flock};
 use std::{
     cell::Cell,
@@ -49,7 +50,7 @@ pub const ATTACKERS: usize = 5;
 /// The network namespaces of one run.
 #[derive(Debug)]
 pub struct World {
-    prefix: String,
+    network: Network,
     bridge: Namespace,
     /// The namespace in which the lab itself runs, as an admin of the cluster.
     pub control: Namespace,
@@ -90,14 +91,14 @@ impl World {
                 .map(|(last, n): (u8, usize)| Namespace::new(format!("{prefix}{name}{n}"), last))
                 .collect()
         };
-        let world = Self {
+        let mut world = Self {
             bridge: Namespace::new(format!("{prefix}switch"), 1),
             control: Namespace::new(format!("{prefix}control"), 2),
             coordinators: group("coordinator", COORDINATORS, 11),
             hosts: group("host", usize::from(hosts), 21),
             attackers: group("attacker", ATTACKERS, 101),
             innocent: Namespace::new(format!("{prefix}innocent"), 50),
-            prefix,
+            network: Network::default(),
             scratch,
             keep_scratch: Cell::new(false),
             _lock: lock,
@@ -106,30 +107,27 @@ impl World {
         Ok(world)
     }
 
-    fn build(&self, tcp_buckets: Option<u32>) -> anyhow::Result<()> {
-        ip(&["netns", "add", self.bridge.name()])?;
-        let mut names = String::new();
+    fn build(&mut self, tcp_buckets: Option<u32>) -> anyhow::Result<()> {
+        self.network.add_namespaces(&[self.bridge.name()])?;
+        let members: Vec<Namespace> = self.members().cloned().collect();
+        let names: Vec<&str> = members.iter().map(Namespace::name).collect();
         let mut links = format!(
             "link set lo up\nlink add bridge0 type bridge forward_delay 0 mcast_snooping 0\n\
              addr add {GATEWAY}/24 dev bridge0\nlink set bridge0 up\n"
         );
-        for (number, namespace) in self.members().enumerate() {
-            writeln!(names, "netns add {}", namespace.name())?;
-            writeln!(
-                links,
-                "link add port{number} type veth peer name eth0 netns {}\nlink set port{number} master bridge0 up",
-                namespace.name()
-            )?;
+        for (number, name) in names.iter().enumerate() {
+            writeln!(links, "link add port{number} type veth peer name eth0 netns {name}")?;
+            writeln!(links, "link set port{number} master bridge0 up")?;
         }
         match tcp_buckets {
             // The setting applies to the namespaces that are created from the one that has it.
             Some(buckets) => self.bridge.within(|| {
                 let _ = std::fs::write("/proc/sys/net/ipv4/tcp_child_ehash_entries", buckets.to_string());
-                ip_batch(&[], &names)
+                self.network.add_namespaces(&names)
             })??,
-            None => ip_batch(&[], &names)?,
+            None => self.network.add_namespaces(&names)?,
         }
-        ip_batch(&["-n", self.bridge.name()], &links)?;
+        try_ip(self.bridge.name(), &links)?;
         // A new namespace inherits this setting from the machine. The bridge must neither forward packets nor
         // refuse them by ICMP.
         self.bridge.within(|| std::fs::write("/proc/sys/net/ipv4/ip_forward", "0"))??;
@@ -140,7 +138,7 @@ impl World {
                 namespace.address(),
                 namespace.address6(),
             );
-            ip_batch(&["-n", namespace.name()], &setup)?;
+            try_ip(namespace.name(), &setup)?;
         }
         Ok(())
     }
@@ -161,7 +159,7 @@ impl World {
             .position(|namespace| namespace.name() == member.name())
             .context("no such member")?;
         let state = if is_connected { "up" } else { "down" };
-        ip(&["-n", self.bridge.name(), "link", "set", &format!("port{port}"), state])?;
+        try_ip(self.bridge.name(), &format!("link set port{port} {state}"))?;
         Ok(())
     }
 
@@ -196,7 +194,8 @@ impl World {
 
 impl Drop for World {
     fn drop(&mut self) {
-        remove_namespaces(&self.prefix);
+        // The processes end first, so that none writes to the directory any more.
+        drop(std::mem::take(&mut self.network));
         if !self.keep_scratch.get() {
             let _ = std::fs::remove_dir_all(&self.scratch);
         }
@@ -255,12 +254,13 @@ pub async fn in_created_world<T>(
 
 /// Removes the namespaces and files of labs that are not running any more.
 fn remove_leftovers() -> anyhow::Result<()> {
-    let names = namespace_names()?;
+    let names = network::namespaces()?;
     let labs: BTreeSet<_> = names.iter().filter_map(|name| parse_lab_name(name)).collect();
     for (prefix, pid) in labs {
         if !is_alive(pid) {
             eprintln!("removing the leftovers of a lab that did not end normally ({prefix}…)");
-            remove_namespaces(prefix);
+            let leftovers: Vec<_> = names.iter().filter(|name| name.starts_with(prefix)).cloned().collect();
+            network::remove(&leftovers);
             let _ = std::fs::remove_dir_all(scratch_directory(pid));
         }
     }
@@ -300,34 +300,6 @@ fn parse_lab_name(namespace: &str) -> Option<(&str, u32)> {
     let digits = rest.find('-')?;
     let pid = rest.get(..digits)?.parse().ok()?;
     Some((namespace.get(..digits + 3)?, pid))
-}
-
-fn namespace_names() -> anyhow::Result<Vec<String>> {
-    let listed = ip(&["netns", "list"])?;
-    Ok(listed.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect())
-}
-
-/// Ends all processes in the namespaces with this prefix and removes the namespaces. Continues after a
-/// failure.
-fn remove_namespaces(prefix: &str) {
-    let Ok(names) = namespace_names() else { return };
-    let ours: Vec<_> = names.iter().filter(|name| name.starts_with(prefix)).collect();
-    let mut waiting = Vec::new();
-    for name in &ours {
-        let pids = ip(&["netns", "pids", name]).unwrap_or_default();
-        for pid in pids.lines().filter_map(|line| line.trim().parse::<i32>().ok()) {
-            // The lab itself runs in its control namespace.
-            if u32::try_from(pid).is_ok_and(|pid| pid != std::process::id()) {
-                waiting.extend(process::kill_by_pid(pid));
-            }
-        }
-    }
-    process::wait_until_gone(&waiting, process::KILL_DEADLINE);
-    for name in ours {
-        if let Err(error) = ip(&["netns", "del", name]) {
-            eprintln!("{error:#}");
-        }
-    }
 }
 
 /// Restarts the lab with sudo if it does not run as root. Namespaces, capture and firewall rules need it.

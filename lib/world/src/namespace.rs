@@ -1,10 +1,12 @@
 //! A network namespace: its addresses, and how commands and threads run in it.
 
 use super::tools;
-use anyhow::{Context, bail};
-use netguard_testkit::network;
+use anyhow::Context;
+use netguard_testkit::{
+    network::{self, try_ip},
+    programs::output_of,
+};
 use std::{
-    io::Write,
     net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream},
     process::{Command, Stdio},
     time::Duration,
@@ -78,29 +80,31 @@ impl Namespace {
     ///
     /// Errors: the command cannot be started or fails. The message contains its output.
     pub fn run(&self, program: &str, args: &[&str]) -> anyhow::Result<String> {
-        run_to_end(self.command(program).args(args), &format!("{program} {}", args.join(" ")))
+        Ok(output_of(self.command(program).args(args), &format!("{program} {}", args.join(" ")), None)?)
     }
 
     /// Runs a command inside with this standard input, and returns its standard output.
     pub fn run_with_input(&self, program: &str, args: &[&str], input: &str) -> anyhow::Result<String> {
-        run_with_stdin(self.command(program).args(args), input, program)
+        Ok(output_of(self.command(program).args(args), program, Some(input))?)
     }
 
     /// Adds another address of the world's network to the interface.
     pub fn add_address(&self, address: Ipv4Addr) -> anyhow::Result<()> {
-        ip(&["-n", &self.name, "addr", "add", &format!("{address}/24"), "dev", INTERFACE])?;
+        try_ip(&self.name, &format!("addr add {address}/24 dev {INTERFACE}"))?;
         Ok(())
     }
 
     /// Adds permanent neighbour entries for `peer`, so that no ARP or neighbour discovery is needed, which a
     /// firewall might drop.
     pub fn add_permanent_neighbour(&self, peer: &Self) -> anyhow::Result<()> {
-        let link = ip(&["-n", &peer.name, "-brief", "link", "show", "dev", INTERFACE])?;
-        let mac = link.split_whitespace().nth(2).context("the interface has no MAC address")?;
+        let link = try_ip(&peer.name, &format!("link show dev {INTERFACE}"))?;
+        let mac = link.split_whitespace().skip_while(|word| *word != "link/ether").nth(1);
+        let mac = mac.context("the interface has no MAC address")?;
         for address in [peer.address().to_string(), peer.address6().to_string()] {
-            let neighbour =
-                ["neigh", "replace", &address, "lladdr", mac, "nud", "permanent", "dev", INTERFACE];
-            ip(&[&["-n", &self.name], &neighbour[..]].concat())?;
+            try_ip(
+                &self.name,
+                &format!("neigh replace {address} lladdr {mac} nud permanent dev {INTERFACE}"),
+            )?;
         }
         Ok(())
     }
@@ -125,48 +129,4 @@ impl Namespace {
             thread.join().map_err(|_| anyhow::anyhow!("a thread in {} panicked", self.name))?
         })
     }
-}
-
-/// Runs `ip` and returns its standard output.
-pub(super) fn ip(args: &[&str]) -> anyhow::Result<String> {
-    run_to_end(Command::new("ip").env("PATH", tools::PATH).args(args), &format!("ip {}", args.join(" ")))
-}
-
-/// Runs several `ip` commands, one per line, in a single process.
-pub(super) fn ip_batch(args: &[&str], lines: &str) -> anyhow::Result<()> {
-    run_with_stdin(
-        Command::new("ip").env("PATH", tools::PATH).args(args).args(["-batch", "-"]),
-        lines,
-        "ip",
-    )?;
-    Ok(())
-}
-
-fn run_to_end(command: &mut Command, command_line: &str) -> anyhow::Result<String> {
-    let output =
-        command.stdin(Stdio::null()).output().with_context(|| format!("cannot start {command_line}"))?;
-    check_output(&output, command_line)
-}
-
-fn run_with_stdin(command: &mut Command, input: &str, command_line: &str) -> anyhow::Result<String> {
-    let mut child = command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .with_context(|| format!("cannot start {command_line}"))?;
-    if let Some(mut stdin) = child.stdin.take() {
-        // A program that ends early reports the reason on its standard error.
-        let _ = stdin.write_all(input.as_bytes());
-    }
-    check_output(&child.wait_with_output()?, command_line)
-}
-
-fn check_output(output: &std::process::Output, command_line: &str) -> anyhow::Result<String> {
-    if !output.status.success() {
-        let (stdout, stderr) =
-            (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-        bail!("`{command_line}` failed ({}): {}{}", output.status, stdout.trim(), stderr.trim());
-    }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

@@ -2,10 +2,8 @@
 
 use super::namespace::Namespace;
 use anyhow::{Context, bail};
-use rustix::{
-    event::{PollFd, PollFlags, Timespec, poll},
-    process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal},
-};
+use netguard_testkit::programs::{self, wait_until_gone};
+use rustix::process::Signal;
 use std::{
     fs::File,
     os::{fd::OwnedFd, unix::process::CommandExt},
@@ -16,8 +14,6 @@ use std::{
 
 /// How long a process may take to end after SIGTERM before it is killed.
 const STOP_DEADLINE: Duration = Duration::from_secs(5);
-/// How long the kernel may take to end killed processes.
-pub(super) const KILL_DEADLINE: Duration = Duration::from_secs(5);
 /// Interval at which a process is checked while waiting for its end.
 const WAIT_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -167,10 +163,7 @@ impl Process {
     }
 
     fn signal(&self, signal: Signal) -> Option<OwnedFd> {
-        let pid = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw)?;
-        let descriptor = pidfd_open(pid, PidfdFlags::empty()).ok()?;
-        let _ = pidfd_send_signal(&descriptor, signal);
-        Some(descriptor)
+        programs::signal(self.child.id(), signal)
     }
 }
 
@@ -193,23 +186,5 @@ pub fn stop_all(processes: &mut [Process]) {
         if process.exit_status().is_none() {
             process.kill();
         }
-    }
-}
-
-/// Kills a process that is not a child of the lab.
-pub(super) fn kill_by_pid(pid: i32) -> Option<OwnedFd> {
-    let descriptor = pidfd_open(Pid::from_raw(pid)?, PidfdFlags::empty()).ok()?;
-    pidfd_send_signal(&descriptor, Signal::KILL).ok()?;
-    Some(descriptor)
-}
-
-/// Waits until all these processes have ended, for at most `limit`.
-pub(super) fn wait_until_gone(processes: &[OwnedFd], limit: Duration) {
-    let deadline = Instant::now() + limit;
-    for process in processes {
-        let remaining = deadline.saturating_duration_since(Instant::now());
-        let Ok(remaining) = Timespec::try_from(remaining) else { return };
-        // Readable once the process has ended (pidfd_open(2)).
-        let _ = poll(&mut [PollFd::new(process, PollFlags::IN)], Some(&remaining));
     }
 }

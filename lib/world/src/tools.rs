@@ -6,8 +6,7 @@ use std::{
     process::Command,
 };
 
-/// The directories of Debian's programs. `sudo` and `cron` often omit the sbin directories.
-pub const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+pub use netguard_testkit::programs::PATH;
 
 /// A program and the Debian package that contains it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
