@@ -1,17 +1,12 @@
-//! A coordinator that a test controls, with real mutual TLS: it has events, one lease and the state of outputs.
+//! What the fake coordinator knows and answers in tests of relays: events, one lease and the state of outputs.
 
 mod alerts;
 
 use alerts::Book;
-use arc_swap::ArcSwap;
-use netguard_client::testing::{self, Ca};
-use netguard_daemon::server::{self, PeerInfo};
+use netguard_client::testing::{self, Ca, coordinator::FakeCoordinator};
 use netguard_proto::v1::{
     self, OutputActivity, OutputReport, OutputStart, RelayAnswer, RelayInstructions, RelayReport,
-    RelayRequest,
-    alert_service_server::AlertServiceServer,
-    relay_request::Action,
-    relay_service_server::{RelayService, RelayServiceServer},
+    RelayRequest, relay_request::Action,
 };
 use std::{
     collections::BTreeMap,
@@ -21,7 +16,7 @@ use std::{
 };
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status};
+use tonic::Status;
 
 /// Maximum number of events in a message.
 const MAX_EVENTS: usize = 20;
@@ -72,15 +67,10 @@ impl Cluster {
             stored: Arc::default(),
             book: Arc::default(),
         };
-        let tls = server::server_config(&ca.server(), &ca.pem, true).unwrap();
-        let listener = server::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
-        let address = listener.local_addr().unwrap();
-        let incoming = server::incoming(listener, Arc::new(ArcSwap::from_pointee(tls)));
-        let router = server::grpc()
-            .add_service(RelayServiceServer::new(service.clone()))
-            .add_service(AlertServiceServer::new(service.clone()));
-        tokio::spawn(async move { router.serve_with_incoming(incoming).await.unwrap() });
-        Self { address, ca, service }
+        let coordinator = FakeCoordinator::start(Some(&ca));
+        service.answer_relay_calls(&coordinator);
+        service.answer_alert_calls(&coordinator);
+        Self { address: coordinator.address, ca, service }
     }
 
     /// Stores the identity of an enrolled relay in a data directory.
@@ -162,36 +152,23 @@ impl Service {
         output.refused.retain(|id, _| !report.accepted.contains(id));
         output.refused.extend(report.refused.into_iter().map(|event| (event.id, event.reason)));
     }
-}
 
-/// Returns the id in the caller's certificate.
-fn caller<T>(request: &Request<T>) -> String {
-    let peer = request.extensions().get::<PeerInfo>().and_then(|peer| peer.cert.clone()).unwrap();
-    peer.spiffe.id.clone()
-}
-
-impl RelayService for Service {
-    type ReadEventsStream = ReceiverStream<Result<v1::EventBatch, Status>>;
-
-    async fn read_channels(
-        &self,
-        _: Request<v1::ReadChannelsRequest>,
-    ) -> Result<Response<v1::FleetChannels>, Status> {
-        Ok(Response::new(v1::FleetChannels::default()))
+    fn answer_relay_calls(&self, coordinator: &FakeCoordinator) {
+        coordinator.answer("ReadChannels", |()| Ok(()));
+        coordinator.answer("StoreChannels", |()| Ok(()));
+        coordinator.answer("ReadReport", |request| Ok(read_report(request)));
+        let service = self.clone();
+        coordinator.stream_to_caller("ReadEvents", move |_, request| Ok(service.read_events(request)));
+        let service = self.clone();
+        coordinator.answer_caller("Report", move |caller, report| Ok(service.report(caller, report)));
+        let service = self.clone();
+        coordinator.answer("FindEvents", move |request| Ok(service.find_events(request)));
+        let service = self.clone();
+        coordinator.answer("ReadDecisions", move |request| Ok(service.read_decisions(request)));
     }
 
-    async fn store_channels(
-        &self,
-        _: Request<v1::ChannelBackup>,
-    ) -> Result<Response<v1::StoreChannelsResponse>, Status> {
-        Ok(Response::new(v1::StoreChannelsResponse {}))
-    }
-
-    async fn read_events(
-        &self,
-        request: Request<v1::ReadEventsRequest>,
-    ) -> Result<Response<Self::ReadEventsStream>, Status> {
-        let v1::ReadEventsRequest { after, since_seconds } = request.into_inner();
+    fn read_events(&self, request: v1::ReadEventsRequest) -> ReceiverStream<Result<v1::EventBatch, Status>> {
+        let v1::ReadEventsRequest { after, since_seconds } = request;
         let mut events = self.events.subscribe();
         let mut next = match after.parse::<usize>() {
             Ok(next) => next,
@@ -216,14 +193,14 @@ impl RelayService for Service {
                 }
             }
         });
-        Ok(Response::new(ReceiverStream::new(batches)))
+        ReceiverStream::new(batches)
     }
 
-    async fn report(&self, request: Request<RelayReport>) -> Result<Response<RelayInstructions>, Status> {
-        let (caller, report, mut stored) = (caller(&request), request.into_inner(), self.stored());
-        let holder = stored.holder.get_or_insert(caller.clone()).clone();
+    fn report(&self, caller: &str, report: RelayReport) -> RelayInstructions {
+        let mut stored = self.stored();
+        let holder = stored.holder.get_or_insert(caller.to_owned()).clone();
         if holder != caller {
-            return Ok(Response::new(RelayInstructions { holder, ..RelayInstructions::default() }));
+            return RelayInstructions { holder, ..RelayInstructions::default() };
         }
         if stored.last_report != report.request_id {
             stored.last_report = report.request_id;
@@ -235,7 +212,7 @@ impl RelayService for Service {
         stored.answers.extend(report.answers);
         if report.ends {
             stored.holder = None;
-            return Ok(Response::new(RelayInstructions::default()));
+            return RelayInstructions::default();
         }
         let outputs = stored.outputs.iter().map(|(name, output)| OutputStart {
             name: name.clone(),
@@ -244,42 +221,33 @@ impl RelayService for Service {
             refused: u32::try_from(output.refused.len()).unwrap(),
         });
         let (outputs, requests) = (outputs.collect(), stored.requests.clone());
-        Ok(Response::new(RelayInstructions {
+        RelayInstructions {
             sends: true,
             holder,
             lease_ms: 15_000,
             outputs,
             requests,
             installation: INSTALLATION.to_owned(),
-        }))
+        }
     }
 
-    async fn find_events(
-        &self,
-        request: Request<v1::FindEventsRequest>,
-    ) -> Result<Response<v1::FindEventsResponse>, Status> {
-        let ids = request.into_inner().ids;
+    fn find_events(&self, request: v1::FindEventsRequest) -> v1::FindEventsResponse {
+        let ids = request.ids;
         let events = self.events.borrow().iter().filter(|event| ids.contains(&event.id)).cloned().collect();
-        Ok(Response::new(v1::FindEventsResponse { events, installation: INSTALLATION.to_owned() }))
-    }
-
-    async fn read_report(
-        &self,
-        request: Request<v1::GetReportRequest>,
-    ) -> Result<Response<v1::Report>, Status> {
-        let v1::Period { since, until, .. } = request.into_inner().period.unwrap();
-        let total = Some(v1::Tally { decisions: 3, attackers: 2, ..v1::Tally::default() });
-        Ok(Response::new(v1::Report { since, until, total, ..v1::Report::default() }))
+        v1::FindEventsResponse { events, installation: INSTALLATION.to_owned() }
     }
 
     /// Returns one decision in each page.
-    async fn read_decisions(
-        &self,
-        request: Request<v1::ReadDecisionsRequest>,
-    ) -> Result<Response<v1::ReadDecisionsResponse>, Status> {
-        let number: usize = request.into_inner().after.parse().unwrap_or(0);
+    fn read_decisions(&self, request: v1::ReadDecisionsRequest) -> v1::ReadDecisionsResponse {
+        let number: usize = request.after.parse().unwrap_or(0);
         let events: Vec<_> = self.stored().decisions.get(number).cloned().into_iter().collect();
         let next = if events.is_empty() { String::new() } else { (number + 1).to_string() };
-        Ok(Response::new(v1::ReadDecisionsResponse { events, next }))
+        v1::ReadDecisionsResponse { events, next }
     }
+}
+
+fn read_report(request: v1::GetReportRequest) -> v1::Report {
+    let v1::Period { since, until, .. } = request.period.unwrap();
+    let total = Some(v1::Tally { decisions: 3, attackers: 2, ..v1::Tally::default() });
+    v1::Report { since, until, total, ..v1::Report::default() }
 }

@@ -1,4 +1,4 @@
-//! A coordinator that a test controls, with real mutual TLS.
+//! The fake coordinator in tests of responders, and the messages that it pushes.
 
 #![allow(
     unreachable_pub,
@@ -8,9 +8,11 @@
     reason = "shared by several tests"
 )]
 
-use arc_swap::ArcSwap;
-use netguard_client::testing;
 pub use netguard_client::testing::Ca;
+use netguard_client::testing::{
+    self,
+    coordinator::{FakeCoordinator, OpenCall},
+};
 use netguard_core::{
     change::{Change, Entry, SetDigest},
     decision::DecisionId,
@@ -18,18 +20,14 @@ use netguard_core::{
     time::Timestamp,
     trace::TraceParent,
 };
-use netguard_daemon::{drain::Drain, server};
 use netguard_proto::{
     convert::{Delta, SnapshotPart},
-    v1::{
-        self, push,
-        responder_service_server::{ResponderService, ResponderServiceServer},
-    },
+    v1::{self, push},
 };
-use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
+use std::{net::SocketAddr, path::Path, time::Duration};
 use tokio::sync::mpsc;
-use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status, Streaming};
+use tokio_stream::StreamExt as _;
+use tonic::Status;
 
 pub const PATIENCE: Duration = netguard_testkit::waiting::TIMEOUT;
 
@@ -45,66 +43,44 @@ pub type Pushes = mpsc::Sender<Result<v1::Push, Status>>;
 /// A coordinator that sends what the test gives it, and records the requests.
 pub struct Coordinator {
     pub address: SocketAddr,
-    subscriptions: mpsc::Receiver<(v1::SubscribeRequest, Pushes)>,
+    subscriptions: mpsc::UnboundedReceiver<OpenCall<v1::SubscribeRequest, v1::Push>>,
     reports: mpsc::Receiver<v1::EnforcementReport>,
-    pub drain: Drain,
+    server: FakeCoordinator,
 }
 
-struct Service {
-    subscriptions: mpsc::Sender<(v1::SubscribeRequest, Pushes)>,
+/// Passes on the reports of one call, and answers after the last one.
+async fn forward_reports(
+    mut call: OpenCall<v1::EnforcementReport, v1::ReportSummary>,
     reports: mpsc::Sender<v1::EnforcementReport>,
-}
-
-impl ResponderService for Service {
-    type SubscribeStream = ReceiverStream<Result<v1::Push, Status>>;
-
-    async fn subscribe(
-        &self,
-        request: Request<v1::SubscribeRequest>,
-    ) -> Result<Response<Self::SubscribeStream>, Status> {
-        let (pushes, stream) = mpsc::channel(16);
-        self.subscriptions.send((request.into_inner(), pushes)).await.unwrap();
-        Ok(Response::new(ReceiverStream::new(stream)))
+) {
+    while let Some(Ok(report)) = call.requests.next().await {
+        let _ = reports.send(report).await;
     }
-
-    async fn report_callers(
-        &self,
-        _: Request<v1::CallerReport>,
-    ) -> Result<Response<v1::ReportSummary>, Status> {
-        Ok(Response::new(v1::ReportSummary {}))
-    }
-
-    async fn report(
-        &self,
-        request: Request<Streaming<v1::EnforcementReport>>,
-    ) -> Result<Response<v1::ReportSummary>, Status> {
-        let mut stream = request.into_inner();
-        while let Some(report) = stream.message().await? {
-            let _ = self.reports.send(report).await;
-        }
-        Ok(Response::new(v1::ReportSummary {}))
-    }
+    let _ = call.answers.send(Ok(v1::ReportSummary {})).await;
 }
 
 impl Coordinator {
     pub async fn start(ca: &Ca) -> Self {
-        let identity = ca.server();
-        let tls = server::server_config(&identity, &ca.pem, true).unwrap();
-        let listener = server::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
-        let address = listener.local_addr().unwrap();
-        let incoming = server::incoming(listener, Arc::new(ArcSwap::from_pointee(tls)));
-        let (subscriptions, subscribed) = mpsc::channel(4);
-        let (reports, reported) = mpsc::channel(64);
-        let service = ResponderServiceServer::new(Service { subscriptions, reports });
-        let drain = Drain::new();
-        drain.spawn_until_drain(async move {
-            server::grpc().add_service(service).serve_with_incoming(incoming).await.unwrap();
+        let server = FakeCoordinator::start(Some(ca));
+        server.answer("ReportCallers", |()| Ok(()));
+        let mut calls = server.accept("Report");
+        let (sender, reports) = mpsc::channel(64);
+        tokio::spawn(async move {
+            while let Some(call) = calls.recv().await {
+                tokio::spawn(forward_reports(call, sender.clone()));
+            }
         });
-        Self { address, subscriptions: subscribed, reports: reported, drain }
+        Self { address: server.address, subscriptions: server.accept("Subscribe"), reports, server }
+    }
+
+    /// Closes the port. Open streams continue.
+    pub fn stop(&self) {
+        self.server.stop();
     }
 
     pub async fn subscription(&mut self) -> (v1::SubscribeRequest, Pushes) {
-        tokio::time::timeout(PATIENCE, self.subscriptions.recv()).await.unwrap().unwrap()
+        let mut call = tokio::time::timeout(PATIENCE, self.subscriptions.recv()).await.unwrap().unwrap();
+        (call.requests.next().await.unwrap().unwrap(), call.answers)
     }
 
     /// Returns the first report for which `wanted` is true.

@@ -182,7 +182,7 @@ async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, setup: Setup) {
     drain.start();
     sees(GUILTY, "", "200").await;
     drop(server);
-    coordinator.drain.start();
+    coordinator.stop();
 }
 
 fn test(proxy: Proxy, setup: Setup) {

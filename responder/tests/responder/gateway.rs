@@ -99,6 +99,6 @@ fn a_change_that_cuts_off_the_gateway_is_rolled_back_and_reported() {
         assert!(quiet.await.is_err(), "the change was rolled back");
         assert!(is_held(harmless).await);
         drain.start();
-        coordinator.drain.start();
+        coordinator.stop();
     });
 }

@@ -74,7 +74,7 @@ async fn a_responder_resumes_after_losses_gaps_and_differing_digests() {
     assert_eq!(request.from_revision, 0);
     drop(pushes);
     drain.start();
-    first.drain.start();
+    first.stop();
 }
 
 #[tokio::test]
@@ -111,7 +111,7 @@ async fn a_responder_changes_to_another_coordinator_if_its_own_stops() {
     coordinators[chosen].report(|report| report.effective_revision == 3).await;
 
     // The coordinator closes its listener, and the stream ends.
-    coordinators[chosen].drain.start();
+    coordinators[chosen].stop();
     drop(pushes);
     let (request, pushes) = coordinators[1 - chosen].subscription().await;
     assert_eq!((request.from_revision, request.ledger_id.as_str()), (3, "ledger"));
@@ -210,7 +210,7 @@ async fn a_responder_finds_a_coordinator_that_the_cluster_has_sent_after_its_own
     pushes.send(Ok(part)).await.unwrap();
     old.report(|report| report.effective_revision == 3).await;
 
-    old.drain.start();
+    old.stop();
     drop(pushes);
     let (request, pushes) = new.subscription().await;
     assert_eq!(request.from_revision, 3);

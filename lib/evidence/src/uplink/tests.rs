@@ -1,46 +1,29 @@
-//! Tests the uplink against a mock coordinator, over mutual TLS.
+//! Tests the uplink against the fake coordinator, over mutual TLS.
 
 use super::*;
-use arc_swap::ArcSwap;
-use netguard_client::testing::Ca;
-use netguard_daemon::server;
-use netguard_proto::v1::{
-    EvidenceBatch, LearningInstruction, Samples, SensorMessage, sensor_message,
-    sensor_service_server::{SensorService, SensorServiceServer},
+use netguard_client::testing::{
+    Ca,
+    coordinator::{FakeCoordinator, OpenCall},
 };
-use tonic::{Request, Response, Status};
+use netguard_proto::v1::{EvidenceBatch, LearningInstruction, Samples, SensorMessage, sensor_message};
+use tokio_stream::StreamExt as _;
+use tonic::{Status, codegen::BoxStream};
 
 const TIMEOUT: Duration = Duration::from_secs(180);
 
 type Instructions = mpsc::Sender<Result<SensorInstruction, Status>>;
 
-/// A mock that passes each stream to the test.
-struct MockCoordinator(mpsc::Sender<(Streaming<SensorMessage>, Instructions)>);
-
-impl SensorService for MockCoordinator {
-    type StreamEvidenceStream = ReceiverStream<Result<SensorInstruction, Status>>;
-
-    async fn stream_evidence(
-        &self,
-        request: Request<Streaming<SensorMessage>>,
-    ) -> Result<Response<Self::StreamEvidenceStream>, Status> {
-        let (instructions, outgoing) = mpsc::channel(1);
-        self.0.send((request.into_inner(), instructions)).await.unwrap();
-        Ok(Response::new(ReceiverStream::new(outgoing)))
-    }
-}
-
 /// Returns the next batch. Fails on a hello, which would mean that the sensor connected again.
-async fn batch(messages: &mut Streaming<SensorMessage>) -> EvidenceBatch {
-    let message = tokio::time::timeout(TIMEOUT, messages.message()).await.unwrap().unwrap().unwrap();
+async fn batch(messages: &mut BoxStream<SensorMessage>) -> EvidenceBatch {
+    let message = tokio::time::timeout(TIMEOUT, messages.next()).await.unwrap().unwrap().unwrap();
     let Some(sensor_message::Of::Batch(batch)) = message.of else { panic!("{message:?}") };
     batch
 }
 
-/// A running uplink, and the streams that it opens to a mock.
+/// A running uplink, and the streams that it opens to the coordinator.
 struct Scene {
     updates: mpsc::Sender<UplinkUpdate>,
-    accepted: mpsc::Receiver<(Streaming<SensorMessage>, Instructions)>,
+    accepted: mpsc::UnboundedReceiver<OpenCall<SensorMessage, SensorInstruction>>,
     dropped: DropCounters,
     drain: Drain,
     /// The uplink ends without them.
@@ -54,17 +37,11 @@ impl Scene {
 
     async fn with(link: Option<SensorLink>) -> Self {
         let ca = Ca::new();
-        let (coordinator, sensor) = (ca.server(), ca.agent("web-1"));
-        let tls = server::server_config(&coordinator, &coordinator.ca_pem, true).unwrap();
-        let listener = server::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
-        let endpoints = Endpoints::new(vec![listener.local_addr().unwrap().to_string()]).unwrap();
-        let incoming = server::incoming(listener, Arc::new(ArcSwap::from_pointee(tls)));
-        let (streams, accepted) = mpsc::channel(1);
+        let sensor = ca.agent("web-1");
+        let coordinator = FakeCoordinator::start(Some(&ca));
+        let endpoints = Endpoints::new(vec![coordinator.address.to_string()]).unwrap();
+        let accepted = coordinator.accept("StreamEvidence");
         let drain = Drain::new();
-        drain.spawn_until_drain(async move {
-            let service = SensorServiceServer::new(MockCoordinator(streams));
-            server::grpc().add_service(service).serve_with_incoming(incoming).await.unwrap();
-        });
 
         let (identity_sender, identity) = watch::channel(Arc::new(sensor));
         let (watched_sender, watched) = watch::channel(WatchedInterfaces::default());
@@ -76,10 +53,10 @@ impl Scene {
     }
 
     /// Waits for the next stream, and returns it with its hello.
-    async fn hello(&mut self) -> (SensorHello, Streaming<SensorMessage>, Instructions) {
+    async fn hello(&mut self) -> (SensorHello, BoxStream<SensorMessage>, Instructions) {
         let accepted = tokio::time::timeout(TIMEOUT, self.accepted.recv()).await;
-        let (mut messages, instructions) = accepted.unwrap().unwrap();
-        let hello = messages.message().await.unwrap().unwrap();
+        let OpenCall { requests: mut messages, answers: instructions } = accepted.unwrap().unwrap();
+        let hello = messages.next().await.unwrap().unwrap();
         let Some(sensor_message::Of::Hello(hello)) = hello.of else { panic!("{hello:?}") };
         (hello, messages, instructions)
     }
@@ -115,7 +92,7 @@ async fn samples_wait_for_a_coordinator_that_reads_them_and_a_pause_lasts_at_mos
     batch(&mut messages).await;
 
     instruct(sensor_instruction::Of::Learning(LearningInstruction::default())).await.unwrap();
-    assert_eq!(messages.message().await.unwrap().unwrap().of, Some(sample));
+    assert_eq!(messages.next().await.unwrap().unwrap().of, Some(sample));
     scene.drain.start();
 }
 

@@ -1,6 +1,7 @@
 //! `AlertService` on a real ledger, whose clock a test can advance.
 
-use super::{Cluster, Service, caller};
+use super::{Cluster, Service};
+use netguard_client::testing::coordinator::FakeCoordinator;
 use netguard_core::{
     alert::{AlertChange, AlertNews, Basis, Concern, MessageResult, Route, Sighting},
     event::Severity,
@@ -11,7 +12,7 @@ use netguard_core::{
 use netguard_ledger::{Actor, AlertCommand, BegunMessage, Command, Ledger, Outcome, RelayCommand, Request};
 use netguard_proto::{
     convert::{message_severity, write_alert_sent, write_sent_message},
-    v1::{self, alert_service_server::AlertService},
+    v1,
 };
 use std::{
     sync::{Mutex, MutexGuard},
@@ -19,7 +20,7 @@ use std::{
 };
 use tokio::{sync::mpsc, time::sleep};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Response, Status};
+use tonic::Status;
 
 /// Interval at which a relay receives the state.
 const INTERVAL: Duration = Duration::from_millis(20);
@@ -127,15 +128,28 @@ impl Cluster {
     }
 }
 
-impl AlertService for Service {
-    type WatchAlertsStream = ReceiverStream<Result<v1::AlertUpdate, Status>>;
+impl Service {
+    pub(super) fn answer_alert_calls(&self, coordinator: &FakeCoordinator) {
+        let service = self.clone();
+        coordinator
+            .stream_to_caller("WatchAlerts", move |caller, request| service.watch_alerts(caller, request));
+        let service = self.clone();
+        coordinator
+            .answer_caller("BeginMessage", move |caller, request| service.begin_message(caller, request));
+        let service = self.clone();
+        coordinator.answer_caller("FinishMessage", move |caller, request| {
+            service.finish_message(caller, request);
+            Ok(())
+        });
+    }
 
-    async fn watch_alerts(
+    fn watch_alerts(
         &self,
-        request: tonic::Request<v1::WatchAlertsRequest>,
-    ) -> Result<Response<Self::WatchAlertsStream>, Status> {
-        let (caller, service) = (caller(&request), self.clone());
-        let routes = request.into_inner().routes.into_iter().map(Route::try_from);
+        caller: &str,
+        request: v1::WatchAlertsRequest,
+    ) -> Result<ReceiverStream<Result<v1::AlertUpdate, Status>>, Status> {
+        let (caller, service) = (caller.to_owned(), self.clone());
+        let routes = request.routes.into_iter().map(Route::try_from);
         let routes = routes.collect::<Result<Vec<_>, _>>()?;
         let (sender, updates) = mpsc::channel(1);
         tokio::spawn(async move {
@@ -158,17 +172,17 @@ impl AlertService for Service {
                 sleep(INTERVAL).await;
             }
         });
-        Ok(Response::new(ReceiverStream::new(updates)))
+        Ok(ReceiverStream::new(updates))
     }
 
-    async fn begin_message(
+    fn begin_message(
         &self,
-        request: tonic::Request<v1::BeginMessageRequest>,
-    ) -> Result<Response<v1::BeginMessageResponse>, Status> {
-        let (holder, request) = (caller(&request), request.into_inner());
-        let has_lease = self.stored().holder.as_ref() == Some(&holder);
+        holder: &str,
+        request: v1::BeginMessageRequest,
+    ) -> Result<v1::BeginMessageResponse, Status> {
+        let has_lease = self.stored().holder.as_deref() == Some(holder);
         let message = BegunMessage {
-            holder: holder.clone(),
+            holder: holder.to_owned(),
             severity: message_severity(request.severity())?,
             channel: request.channel,
             kind: request.kind,
@@ -177,22 +191,17 @@ impl AlertService for Service {
             continues: request.continues,
         };
         let mut state = self.book.lock();
-        let may_send = has_lease && state.apply_for(&holder, AlertCommand::Begin(message));
+        let may_send = has_lease && state.apply_for(holder, AlertCommand::Begin(message));
         state.begun += usize::from(may_send);
-        Ok(Response::new(v1::BeginMessageResponse { may_send }))
+        Ok(v1::BeginMessageResponse { may_send })
     }
 
-    async fn finish_message(
-        &self,
-        request: tonic::Request<v1::FinishMessageRequest>,
-    ) -> Result<Response<v1::FinishMessageResponse>, Status> {
-        let (holder, request) = (caller(&request), request.into_inner());
+    fn finish_message(&self, holder: &str, request: v1::FinishMessageRequest) {
         let result = MessageResult::from(&request);
         let v1::FinishMessageRequest { channel, kind, number, .. } = request;
-        let command = AlertCommand::Finish { holder: holder.clone(), channel, kind, number, result };
-        if self.stored().holder.as_ref() == Some(&holder) {
-            self.book.lock().apply_for(&holder, command);
+        let command = AlertCommand::Finish { holder: holder.to_owned(), channel, kind, number, result };
+        if self.stored().holder.as_deref() == Some(holder) {
+            self.book.lock().apply_for(holder, command);
         }
-        Ok(Response::new(v1::FinishMessageResponse {}))
     }
 }

@@ -249,7 +249,7 @@ async fn compare_sites(proxy: Proxy, outside: &str, dir: &Path) {
     }
     assert!(differences.is_empty(), "{}", differences.join("\n"));
     drain.start();
-    coordinator.drain.start();
+    coordinator.stop();
 }
 
 fn compare(proxy: Proxy) {

@@ -85,7 +85,7 @@ async fn run(outside: &str, dir: &Path) {
     fs::write(blocks.join("running/1"), "").unwrap();
     gets("44.1.2.3", "401").await;
     assert!(!fs::read_to_string(dir.join("stderr")).unwrap().contains("[crit]"));
-    coordinator.drain.start();
+    coordinator.stop();
 }
 
 #[test]
