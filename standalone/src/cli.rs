@@ -2,7 +2,11 @@
 
 pub use crate::arguments::Cli;
 
-use crate::{arguments::Command, fleet::{InFleet, old_settings}, forwarding, pages};
+use crate::{
+    arguments::Command,
+    fleet::{InFleet, old_settings},
+    forwarding, pages,
+};
 use clap::Parser as _;
 use netguard_daemon::program;
 use std::{ffi::OsString, process::ExitCode};

@@ -357,7 +357,13 @@ fn smoke() {
     }
     let mut hosts = Network::default();
     let (a, b) = (hosts.add_host("a"), hosts.add_host("b"));
-    hosts.connect([(&a, &["10.0.0.1/24"]), (&b, &["10.0.0.2/24"])].map(|(namespace, addresses)| network::LinkEnd { namespace, interface: "e", addresses }));
+    hosts.connect(
+        [(&a, &["10.0.0.1/24"]), (&b, &["10.0.0.2/24"])].map(|(namespace, addresses)| network::LinkEnd {
+            namespace,
+            interface: "e",
+            addresses,
+        }),
+    );
     drop(hosts);
     assert!(network::namespaces().unwrap().is_empty());
 }
