@@ -333,37 +333,3 @@ mod tests {
         }
     }
 }
-#[cfg(test)]
-#[test]
-#[ignore = "smoke"]
-fn smoke() {
-    for buckets in [None, Some(1024)] {
-        let world = World::create_with(1, buckets).unwrap();
-        let (host, other) = (&world.hosts[0], &world.attackers[0]);
-        host.add_permanent_neighbour(other).unwrap();
-        other.add_address(Ipv4Addr::new(10, 77, 0, 200)).unwrap();
-        println!("{}", host.run("ip", &["neigh"]).unwrap());
-        println!("{}", other.run("ip", &["-br", "link"]).unwrap());
-        assert_eq!(host.run_with_input("cat", &[], "x").unwrap(), "x");
-        println!("{}", host.run("false", &[]).unwrap_err());
-        let _listener = host.within(|| std::net::TcpListener::bind("0.0.0.0:80")).unwrap().unwrap();
-        other.within(|| std::net::TcpStream::connect((host.address(), 80))).unwrap().unwrap();
-        world.set_connected(other, false).unwrap();
-        let mut sleep = process::Process::start(host, world.scratch(), "sleep", "sleep", &["99"]).unwrap();
-        host.run("sleep", &["1"]).unwrap();
-        drop(world);
-        assert!(sleep.exit_status().is_some());
-        assert!(network::namespaces().unwrap().is_empty());
-    }
-    let mut hosts = Network::default();
-    let (a, b) = (hosts.add_host("a"), hosts.add_host("b"));
-    hosts.connect(
-        [(&a, &["10.0.0.1/24"]), (&b, &["10.0.0.2/24"])].map(|(namespace, addresses)| network::LinkEnd {
-            namespace,
-            interface: "e",
-            addresses,
-        }),
-    );
-    drop(hosts);
-    assert!(network::namespaces().unwrap().is_empty());
-}
