@@ -1,10 +1,10 @@
 //! File formats, compressed files, and pipes.
 
 use crate::forms::{
-    ByteOrder, PORTS, SENSOR, TestDirectory, errors, ethernet, has_programs, pcap, piped, ports, records,
-    scan,
+    ByteOrder, PORTS, TestDirectory, errors, ethernet, has_programs, pcap, piped, ports, records, scan,
 };
-use std::{fs, path::Path, process::Command};
+use netguard_testkit::programs::program;
+use std::{fs, process::Command};
 
 #[test]
 fn every_format_of_editcap_and_mergecap_gives_the_same_records() {
@@ -105,7 +105,7 @@ fn captures_can_come_through_pipes_compressed_or_not() {
     place.run("gzip -k clean.pcap");
     for name in ["clean.pcap", "clean.pcap.gz"] {
         for input in ["-", "/dev/stdin"] {
-            let output = piped(SENSOR, &["--read", input], &place.at(name));
+            let output = piped(&program("sensor"), &["--read", input], &place.at(name));
             assert!(output.status.success(), "{name} by {input}: {}", errors(&output));
             assert_eq!(records(&output), clean, "{name} by {input}");
         }
@@ -115,8 +115,7 @@ fn captures_can_come_through_pipes_compressed_or_not() {
 #[test]
 fn a_reader_that_stops_early_is_no_error() {
     let place = TestDirectory::new();
-    let script = format!("{SENSOR} --read {} | head -n 1", place.at("clean.pcap").display());
+    let script = format!("{} --read {} | head -n 1", program("sensor"), place.at("clean.pcap").display());
     let output = Command::new("bash").args(["-o", "pipefail", "-ec", &script]).output().unwrap();
     assert!(output.status.success() && errors(&output).is_empty(), "{}", errors(&output));
-    assert!(Path::new(SENSOR).exists());
 }

@@ -3,6 +3,7 @@
 use crate::forms::{
     ByteOrder, DESTINATION, PORTS, SOURCE, TestDirectory, errors, ethernet, has_programs, pcap, ports, scan,
 };
+use netguard_testkit::programs::program;
 use std::{fs, process::Command};
 
 const BASE_STATION: [u8; 6] = [2, 0, 0, 0, 0, 3];
@@ -143,7 +144,7 @@ fn other_programs_can_read_the_frames_of_these_tests() {
 fn a_filter_applies_to_the_packet_inside_any_frame() {
     let place = TestDirectory::new();
     fs::write(place.at("wrapped"), pcap(105, ByteOrder::Little, &scan(wifi_down))).unwrap();
-    let mut command = Command::new(crate::forms::SENSOR);
+    let mut command = Command::new(program("sensor"));
     let output = command
         .arg("--read")
         .arg(place.at("wrapped"))

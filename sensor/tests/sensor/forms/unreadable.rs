@@ -1,15 +1,19 @@
 //! Captures that cannot be read, or only in part. The message names the cause, and none of them looks like a quiet
 //! network.
 
-use crate::forms::{
-    ByteOrder, PORTS, SENSOR, TestDirectory, errors, ethernet, has_programs, pcap, ports, scan,
-};
+use crate::forms::{ByteOrder, PORTS, TestDirectory, errors, ethernet, has_programs, pcap, ports, scan};
+use netguard_testkit::programs::program;
 use std::{fs, process::Command};
 
 /// Asserts that `--read` and `--evidence` refuse a file for this reason.
 fn refused(place: &TestDirectory, name: &str, reason: &str) {
     for arguments in [&[][..], &["--evidence"]] {
-        let output = Command::new(SENSOR).arg("--read").arg(place.at(name)).args(arguments).output().unwrap();
+        let output = Command::new(program("sensor"))
+            .arg("--read")
+            .arg(place.at(name))
+            .args(arguments)
+            .output()
+            .unwrap();
         let message = errors(&output);
         assert!(!output.status.success() && message.contains(reason), "{name} {arguments:?}: {message}");
     }
@@ -81,8 +85,12 @@ fn a_truncated_capture_is_read_up_to_its_end() {
     assert!(!output.status.success() && errors(&output).contains("read only in part"), "{}", errors(&output));
     assert_eq!(ports(&output).len(), usize::from(PORTS) - 1);
     // The evidence up to there can be judged, so this is no error; a remark mentions the rest.
-    let evidence =
-        Command::new(SENSOR).arg("--read").arg(place.at("cut")).arg("--evidence").output().unwrap();
+    let evidence = Command::new(program("sensor"))
+        .arg("--read")
+        .arg(place.at("cut"))
+        .arg("--evidence")
+        .output()
+        .unwrap();
     assert!(evidence.status.success() && !evidence.stdout.is_empty());
     assert!(errors(&evidence).contains("read only in part: cut off at offset"), "{}", errors(&evidence));
 }
@@ -115,8 +123,11 @@ fn a_missing_decompressor_is_named_in_the_error() {
     }
     let place = TestDirectory::new();
     place.run("zstd -q clean.pcap");
-    let output =
-        Command::new(SENSOR).arg("--read").arg(place.at("clean.pcap.zst")).env("PATH", "/nowhere").output();
+    let output = Command::new(program("sensor"))
+        .arg("--read")
+        .arg(place.at("clean.pcap.zst"))
+        .env("PATH", "/nowhere")
+        .output();
     let message = errors(&output.unwrap());
     assert!(message.contains("it is compressed") && message.contains("apt-get install zstd"), "{message}");
 }
