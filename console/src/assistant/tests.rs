@@ -317,7 +317,7 @@ async fn a_person_who_asks_too_much_has_to_wait() {
     }
     let answer = ask(&browser, "Are we attacked?").await;
     assert_eq!((answer.status.as_u16(), server.take_requests().len()), (429, 20));
-    assert!(answer.header("retry-after").parse::<u64>().unwrap() > 3_000);
+    assert!((60..=180).contains(&answer.header("retry-after").parse::<u64>().unwrap()));
     assert_eq!(ask(&browser, " ").await.status, 422);
     assert_eq!(ask(&browser, &"x".repeat(1_001)).await.status, 422);
 }
