@@ -201,7 +201,7 @@ impl Ledger {
                     .ok_or_else(|| {
                         bad(
                             "`access accept`",
-                            "a country or an autonomous system that `netguard access` lists",
+                            "a country or an autonomous system that `netguard-admin access` lists",
                         )
                     })?
                     .accepted_at = Some(context.now);

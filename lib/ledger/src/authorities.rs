@@ -152,7 +152,7 @@ impl AuthorityState {
                 if self.rotation.as_ref().is_some_and(|rotation| !may_end(rotation)) {
                     return Err(Refusal::BadValue {
                         what: "a rotation of the certificate authorities".to_owned(),
-                        takes: "the end of the running one: see `netguard ca status`".to_owned(),
+                        takes: "the end of the running one: see `netguard-admin ca status`".to_owned(),
                     });
                 }
                 self.begun += 1;

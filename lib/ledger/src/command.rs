@@ -418,7 +418,7 @@ pub enum Refusal {
     PolicyVersion { current: u64, base: u64 },
     #[error("{0}")]
     Policy(String),
-    #[error("no rollout {id} is with its canaries: see `netguard rollouts list`")]
+    #[error("no rollout {id} is with its canaries: see `netguard-admin rollouts list`")]
     NoRollout { id: RolloutId },
     #[error(
         "with {prefix} more than {percent} % of all {family} addresses would be blocked or throttled \
@@ -440,35 +440,39 @@ pub enum Refusal {
     AllowedShare { prefix: Prefix, family: String, percent: u32 },
     #[error("{role}/{agent} is revoked")]
     Barred { role: Role, agent: String },
-    #[error("there is no content {name}: see `netguard packs list`")]
+    #[error("there is no content {name}: see `netguard-admin packs list`")]
     NoContent { name: String },
-    #[error("version {version} of {name} is not in that state any more: see `netguard packs show {name}`")]
+    #[error(
+        "version {version} of {name} is not in that state any more: see `netguard-admin packs show {name}`"
+    )]
     NoContentVersion { name: String, version: u64 },
-    #[error("{name} has no earlier version: `netguard content remove {name}` removes it from all sensors")]
+    #[error(
+        "{name} has no earlier version: `netguard-admin content remove {name}` removes it from all sensors"
+    )]
     NoEarlierContent { name: String },
-    #[error("there is no open alert {id}: see `netguard alerts`")]
+    #[error("there is no open alert {id}: see `netguard-admin alerts`")]
     NoAlert { id: u64 },
-    #[error("there is no silence {id}: see `netguard alerts silences`")]
+    #[error("there is no silence {id}: see `netguard-admin alerts silences`")]
     NoSilence { id: u64 },
     #[error("there is a person {name} already: choose another name")]
     PersonExists { name: String },
-    #[error("there is no person {name}: see `netguard people list`")]
+    #[error("there is no person {name}: see `netguard-admin people list`")]
     NoPerson { name: String },
     #[error("{person} has an API token {name} already: choose another name")]
     ApiTokenExists { person: String, name: String },
-    #[error("{person} has no API token {name}: see `netguard api-tokens list`")]
+    #[error("{person} has no API token {name}: see `netguard-admin api-tokens list`")]
     NoApiToken { person: String, name: String },
     #[error("the account, password or link has changed or expired meanwhile: sign in again")]
     SignIn,
     #[error("{name} is signed out or has a lower role now: sign in again")]
     SignedOut { name: String },
     /// Since version 5.
-    #[error("there is no honeytoken {id}: see `netguard honeytoken list`")]
+    #[error("there is no honeytoken {id}: see `netguard-admin honeytoken list`")]
     NoHoneytoken { id: String },
-    #[error("there is no version {version} of the model: see `netguard models list`")]
+    #[error("there is no version {version} of the model: see `netguard-admin models list`")]
     NoModel { version: u64 },
     #[error(
-        "all content together would take more than {} MiB on each coordinator: remove some with `netguard content \
+        "all content together would take more than {} MiB on each coordinator: remove some with `netguard-admin content \
          remove`",
         limit >> 20
     )]

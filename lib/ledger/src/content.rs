@@ -240,7 +240,7 @@ impl Ledger {
             None if self.version() >= 5
                 && (content_type == MODEL || [MODEL, SHADOW_MODEL].contains(&name)) =>
             {
-                return bad("content", "no name or type of a model: see `netguard models`".to_owned());
+                return bad("content", "no name or type of a model: see `netguard-admin models`".to_owned());
             }
             None if self.content_count() >= MAX_CONTENTS => {
                 let what = "the list of content for sensors".to_owned();

@@ -150,7 +150,7 @@ impl Ledger {
                 self.contents.changes += 1;
             }
             ModelCommand::Train(_) | ModelCommand::Activate { .. } if models.is_off => {
-                let takes = "models that are on: run `netguard models on` first".to_owned();
+                let takes = "models that are on: run `netguard-admin models on` first".to_owned();
                 return Err(Refusal::BadValue { what: "this command".to_owned(), takes });
             }
             ModelCommand::Train(_) if models.request.is_some() => return Ok(Outcome::Unchanged),
@@ -198,7 +198,7 @@ impl Ledger {
         }
         if !version.can_be_activated() {
             let takes = format!(
-                "a version that has passed its shadow phase and is not refused: see `netguard models show {number}`"
+                "a version that has passed its shadow phase and is not refused: see `netguard-admin models show {number}`"
             );
             return Err(Refusal::BadValue { what: "an activation".to_owned(), takes });
         }

@@ -92,7 +92,7 @@ impl Ledger {
     ) -> Result<Outcome, Refusal> {
         let names = match (self.access.names.get(&name), entry) {
             (None, None) => {
-                return Err(bad("the removal", "a name that `netguard allowlist list` shows"));
+                return Err(bad("the removal", "a name that `netguard-admin allowlist list` shows"));
             }
             (known, entry) if known == entry.as_ref() => return Ok(Outcome::Unchanged),
             (_, Some(entry)) => self.access.names.insert(name, entry),

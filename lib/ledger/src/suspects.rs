@@ -117,7 +117,7 @@ impl Ledger {
             }
             return was_expected.then_some(Outcome::Done).ok_or_else(|| {
                 let owner = if self.version() >= 7 { ", and --owner if it is so for one owner" } else { "" };
-                bad("the removal", &format!("a peer that `netguard suspects` lists as expected, and --host if it is so for one host{owner}"))
+                bad("the removal", &format!("a peer that `netguard-admin suspects` lists as expected, and --host if it is so for one host{owner}"))
             });
         };
         context.check_text("the reason", reason)?;
@@ -125,7 +125,7 @@ impl Ledger {
         if !host.is_empty() && !is_address && self.agent(Role::Sensor, host).is_none() {
             return Err(bad(
                 "the host",
-                "a name from `netguard hosts`, or the IP address of a host without a sensor",
+                "a name from `netguard-admin hosts`, or the IP address of a host without a sensor",
             ));
         }
         if self.suspects.expected.size() >= MAX_EXPECTED && !self.suspects.expected.contains_key(&key) {
