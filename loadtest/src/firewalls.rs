@@ -151,7 +151,7 @@ pub const FIREWALLS: &[Firewall] = &[
             let ufw = backend::Ufw::new(backend::Treatment::default(), state_dir);
             // ufw's hook calls the responder in the directory of this program.
             let ufw = match std::env::current_exe() {
-                Ok(lab) => ufw.with_responder(&lab.with_file_name("netguard-responder")),
+                Ok(lab) => ufw.with_responder(&lab.with_file_name("netguard")),
                 Err(_) => ufw,
             };
             backend::Firewall::Ufw(Box::new(ufw))

@@ -59,8 +59,10 @@ impl ScheduleHost {
         let data_dir = path_to_string(&world.scratch().join(&name))?;
         let run_dir = path_to_string(&world.scratch().join(format!("{name}-run")))?;
         let program = binaries.path("netguard-responder")?;
-        let upgraded = world.scratch().join("netguard-responder-upgraded");
+        let upgraded = world.scratch().join("upgraded/netguard-responder");
         if !upgraded.exists() {
+            // The name of the copy selects the role.
+            std::fs::create_dir_all(world.scratch().join("upgraded"))?;
             std::fs::copy(&program, &upgraded)
                 .with_context(|| format!("cannot write {}", upgraded.display()))?;
         }

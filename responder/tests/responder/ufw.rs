@@ -71,7 +71,7 @@ impl Host {
     fn backend_with(&self, treatment: Treatment) -> Ufw {
         Ufw::new(treatment, &self.path("state"))
             .at_root(self.directory.path())
-            .with_responder(Path::new(&program("responder")))
+            .with_responder(&Path::new(&program("responder")).canonicalize().unwrap())
     }
 
     /// Returns the mode and the content of all ufw files.

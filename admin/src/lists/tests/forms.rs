@@ -358,3 +358,60 @@ fn a_table_in_another_encoding_is_refused_and_a_comment_is_not() {
     let text = read(ListFormat::Auto, b"203.0.113.21 # M\xfcnchen\n").unwrap();
     assert_eq!((text.entries.len(), text.rejected.len()), (1, 0));
 }
+
+#[test]
+fn semicolons_without_a_header_are_refused_so_that_no_duration_is_lost() {
+    for lines in ["203.0.113.21;30d;spam\n", "203.0.113.21;30d\n"] {
+        assert!(why(lines).contains("name them in the first line"), "{lines}");
+    }
+    assert_eq!(sources("203.0.113.21 ; SBL1\n203.0.113.22;SBL2\n"), ["203.0.113.21", "203.0.113.22"]);
+}
+
+#[test]
+fn tables_of_cscli_with_scopes_and_remaining_durations_are_read() {
+    let raw = "id,source,ip,reason,action,country,as,events_count,expiration,simulated,alert_id\n\
+               1,cscli,Ip:203.0.113.5,manual 'ban',ban,,,1,3h59m49s,false,1\n\
+               2,crowdsec,Range:198.51.100.0/24,scan,ban,ZZ,1 X,6,59m1s,false,2\n\
+               3,crowdsec,Country:ZZ,scan,ban,,,6,59m1s,false,3\n\
+               4,crowdsec,Ip:203.0.113.6,scan,captcha,,,6,59m1s,false,4\n\
+               5,crowdsec,Ip:203.0.113.7,scan,ban,,,6,59m1s,true,5\n";
+    let list = read(ListFormat::Auto, raw.as_bytes()).unwrap();
+    let read: Vec<_> = list.entries.iter().map(|e| (e.prefix.as_str(), e.ttl_seconds)).collect();
+    assert_eq!(read, [("203.0.113.5", Some(14_389)), ("198.51.100.0/24", Some(3_541))]);
+    assert_eq!(list.rejected.iter().map(|c| c.line).collect::<Vec<_>>(), [4, 5, 6]);
+}
+
+#[test]
+fn permanent_blocks_of_other_programs_are_recognised() {
+    let ipset = "create bad hash:ip family inet timeout 0\nadd bad 203.0.113.42 timeout 0\nadd bad 203.0.113.43 timeout 7200\n";
+    let ends = |input: &str| all(input).into_iter().map(|(_, ttl, _)| ttl).collect::<Vec<_>>();
+    assert_eq!(ends(ipset), [Some(FOREVER), Some(7_200)]);
+    let listed = "Name: bad\nType: hash:ip\nHeader: family inet timeout 0\nReferences: 0\nMembers:\n203.0.113.42 timeout 0\n203.0.113.43 timeout 7200\n";
+    assert_eq!(ends(listed), [Some(FOREVER), Some(7_200)]);
+    let nft = "table inet f {\n\tset s {\n\t\ttype ipv4_addr\n\t\tflags timeout\n\t\telements = { 203.0.113.42, 203.0.113.43 timeout 2h expires 1h }\n\t}\n}\n";
+    assert_eq!(ends(nft), [Some(FOREVER), Some(3_600)]);
+    let json = r#"{"nftables":[{"set":{"name":"s","flags":["timeout"],"elem":["203.0.113.42",{"elem":{"val":"203.0.113.43","timeout":60,"expires":9}}]}}]}"#;
+    assert_eq!(ends(json), [Some(FOREVER), Some(9)]);
+    for word in ["-1", "forever", "Permanent", "never"] {
+        assert_eq!(ends(&format!("ip,bantime\n203.0.113.42,{word}\n")), [Some(FOREVER)], "{word}");
+    }
+    // Elements of a set without a timeout have no duration of their own.
+    assert_eq!(ends("create bad hash:ip family inet\nadd bad 203.0.113.42\n"), [None]);
+}
+
+#[test]
+fn only_unambiguous_dates_are_accepted_as_an_end() {
+    let year = 86_400 * 365;
+    let day = |text: &str| all(&format!("ip,until\n203.0.113.42,{text}\n"))[0].1.unwrap();
+    let later = crate::moment::now() / 1_000_000 + year;
+    let iso = netguard_proto::json::format_iso(later * 1_000_000).unwrap();
+    for text in
+        [iso.as_str(), &iso[..10], &iso[..10].replace('-', "/"), &later.to_string(), &format!("{later}000")]
+    {
+        assert!((year - 90_000..=year + 90_000).contains(&day(text)), "{text}");
+    }
+    for unclear in ["01/02/2097", "soon"] {
+        assert!(why(&format!("ip,until\n203.0.113.42,{unclear}\n")).contains("2026-12-31"), "{unclear}");
+    }
+    assert!(why("ip,until\n203.0.113.42,2001-01-01\n").contains("expired"));
+}
