@@ -43,10 +43,13 @@ def main() -> None:
         with step(f"{host.name} is upgraded", hosts):
             host.install(NEW)
             host.check()
+    with step("standalone.yaml is converted, and the firewall is still chosen automatically", hosts):
+        single.run(f"grep -q {single.friend} {SETTINGS} && test ! -e /etc/netguard/standalone.yaml")
+        single.run("! journalctl -u netguard | grep 'selected explicitly'")
     with step("the same file and the same service change each of them", hosts):
         grown.run("eventually netguard coordinators upgrade")
         for host in hosts:
-            if host is not grown:
+            if host in [coordinator, member]:
                 host.append(SETTINGS, "never_block: [192.0.2.1]\ndecoys: [telnet]")
             host.run("systemctl restart netguard")
             host.has_decoy = True

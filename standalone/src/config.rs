@@ -51,7 +51,7 @@ pub struct StandaloneConfig {
     /// Whether automatic decisions are enforced. Otherwise they are only shown until an admin sets the mode of the policy. A host that
     /// has joined a fleet has the mode of that fleet.
     pub enforce: bool,
-    /// The firewall that enforces decisions. The default is `nftables`.
+    /// The firewall that enforces decisions. The default is `auto`.
     pub backend: Option<BackendKind>,
     /// Where an eBPF program enforces blocks and throttles too, ahead of the firewall and of other programs.
     pub ebpf: EbpfMode,

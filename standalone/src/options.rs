@@ -14,7 +14,7 @@ use netguard_daemon::{
 };
 use netguard_decoy::config::DecoyConfig;
 use netguard_relay::config::RelayConfig;
-use netguard_responder::config::{BackendKind, ResponderConfig};
+use netguard_responder::config::ResponderConfig;
 use netguard_sensor::config::SensorConfig;
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -57,7 +57,7 @@ impl Options {
             coordinator: typed(&file, share(Role::Coordinator))?,
             sensor: typed(&file, share(Role::Sensor))?,
             responder: ResponderConfig {
-                backend: settings.backend.unwrap_or(BackendKind::Nftables),
+                backend: settings.backend.unwrap_or_default(),
                 beside_coordinator: true,
                 ..typed(&file, share(Role::Responder))?
             },

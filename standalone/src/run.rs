@@ -48,7 +48,7 @@ pub(crate) struct Run {
     /// Print a link with which this person signs in to the web console once; a new person becomes an owner
     #[arg(long, value_name = "NAME")]
     pub(crate) sign_in: Option<String>,
-    /// Firewall that enforces decisions; `memory` does not touch any firewall, to try NetGuard out [default: nftables]
+    /// Firewall that enforces decisions; `memory` does not touch any firewall, to try NetGuard out [default: auto]
     #[arg(long, value_enum)]
     backend: Option<BackendKind>,
     /// Directory for all data [default: /var/lib/netguard/standalone]
