@@ -22,14 +22,14 @@ const LINES: u32 = 100_000;
 const FIRST: u32 = 0xc612_0000;
 /// The line without a valid address.
 const INVALID_LINE: u32 = 77_777;
-/// Limit for the address space in KiB: more than a list of this size needs.
+/// Limit for the data in KiB, without the code of the program: more than a list of this size needs.
 const MAX_MEMORY_KIB: u32 = 400 << 10;
 
-/// Runs `netguard-admin` with a limited address space.
+/// Runs `netguard-admin` with limited memory.
 fn run_admin(coordinators: &Coordinators, arguments: &[&str]) -> Output {
     let command = coordinators.admin_command();
     let mut limited_command = Command::new("sh");
-    limited_command.args(["-c", &format!("ulimit -v {MAX_MEMORY_KIB} && exec \"$@\""), "sh"]);
+    limited_command.args(["-c", &format!("ulimit -d {MAX_MEMORY_KIB} && exec \"$@\""), "sh"]);
     limited_command.arg(command.get_program()).args(command.get_args()).args(arguments);
     tokio::task::block_in_place(|| limited_command.output().unwrap())
 }
