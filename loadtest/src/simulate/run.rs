@@ -262,11 +262,14 @@ impl Run {
         let id = machine.id();
         self.cluster.machines.insert(id, machine);
         self.cluster.start(id)?;
+        // A responder that returns at once is ahead of the ledger. Only the id shows a later one that it has another past.
+        let late = self.responders.pop();
         self.wait_for_start(id)?;
         self.is_used = true;
         self.wait("the restored cluster has revisions with new numbers", RECOVERY_TIMEOUT, |run| {
             run.ledger().filter(|ledger| ledger.revision() > lost_revision).map(drop)
         })?;
+        self.responders.extend(late);
         self.is_used = false;
         self.wait("all clients have an answer", RECOVERY_TIMEOUT, |run| {
             (!run.workload.is_waiting()).then_some(())
