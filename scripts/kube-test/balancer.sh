@@ -1,22 +1,30 @@
 # shellcheck shell=bash
-# A load balancer with health checks before the NodePorts of a Service with `externalTrafficPolicy: Cluster`.
+# Load balancers with health checks before NodePorts, and probes that come through them.
 source scripts/kube-test/customers.sh
 
 # At this NodePort, the server sees the addresses of clients.
 direct_http=$(address_of_node 2):30081
 
-# Sets `balancer` to a new private address, at which `by_tcp` passes on connections, and `by_http` requests with
-# X-Forwarded-For. Each gets customers.
+# run_balancer ADDRESS HTTP_NODE_PORT HTTPS_NODE_PORT: starts a job that passes on connections at the ports 80 and 443, and
+# requests with X-Forwarded-For at port 8080.
+run_balancer() {
+    BALANCER=$1 HTTP_PORT=$2 HTTPS_PORT=$3 nsenter --net=/run/netns/balancers haproxy -f "$here/config/haproxy.cfg" \
+        &>"$work/haproxy-$1.log" &
+}
+
+# Starts a further balancer, before the Service that hides its clients. Sets `balancer` to its new private address, at which
+# `by_tcp` passes on connections, and `by_http` requests. Each gets a customer.
 start_balancer() {
     balancer=10.0.8.$((3 + $(ip -n balancers -4 -oneline address | wc -l)))
     by_tcp=$balancer:80 by_http=$balancer:8080
     ip -n balancers address add "$balancer/24" dev eth0
-    BALANCER=$balancer nsenter --net=/run/netns/balancers haproxy -f "$here/config/haproxy.cfg" >"$work/haproxy.log" 2>&1 &
+    run_balancer "$balancer" 30080 "${balanced#*:}"
     add_customer http_request "$by_tcp"
     add_customer http_request "$by_http"
-    add_customer request "$balanced"
     check_nobody_is_harmed
 }
+# The customers leave first. Then the balancer ends with the other jobs of the stage.
+leave_balancer() { interrupt "$by_tcp" "$by_http"; }
 
 # probe ADDRESS:PORT: lets a new attacker look for secrets, until it gets no answer.
 probe() {

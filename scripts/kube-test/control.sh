@@ -40,14 +40,15 @@ up() {
     trap - EXIT
 }
 
-run() { inside bash -c 'source scripts/kube-test/stage.sh; "$@"' run "$@"; }
+run() { inside bash -c 'source scripts/kube-test/visits.sh; "$@"' run "$@"; }
 
 stages() {
     local stage
     is_up || fail "no cluster runs: start one with scripts/kube-test/run.sh up"
     for stage in "$@"; do
         say "== $stage"
-        inside bash "$here/stages/$stage.sh" && continue
+        run begin_stage
+        inside bash "$here/stages/$stage.sh" && run check_no_request_is_lost && continue
         run describe_cluster >"$work/state.log" 2>&1 || true
         fail "the stage $stage has failed: see state.log and the other logs in target/kube-test"
     done

@@ -1,24 +1,20 @@
 # shellcheck shell=bash
-# Customers who keep sending requests during attacks that come from the address of a node or a balancer.
+# Customers and attackers, and the check that NetGuard tells them apart.
 source scripts/kube-test/shop.sh
 
-# Each customer has a file here, with a line for each request.
-visits=$(mktemp -d -p /run)
 # These addresses may get decisions.
 attackers=()
 
 # http_request CLIENT ADDRESS:PORT [PATH]
 http_request() { outside curl --silent --show-error --fail --max-time 10 --interface "$1" "http://$2${3:-/}"; }
 
-# add_customer request|http_request ADDRESS:PORT
+# add_customer request|http_request ADDRESS:PORT: adds a customer until the end of the stage.
 add_customer() {
-    local client
+    local client scheme=https
+    [ "$1" = request ] || scheme=http
     client=$(new_client)
     eventually "a customer is served at $2" "$1" "$client" "$2"
-    touch "$visits/$client"
-    while sleep 0.5; do
-        if "$1" "$client" "$2" &>/dev/null; then echo served; else echo "lost at $2"; fi >>"$visits/$client"
-    done &
+    echo "$client $scheme $2" | cat $customers - | set_customers
 }
 # Sets `attacker` to a new public address. Many attackers in one /24 would get that blocked as a botnet.
 add_attacker() {
@@ -29,27 +25,18 @@ add_attacker() {
 
 # Flood filters name no source.
 sources_of_decisions() { query '[.decisions[] | select(.verb != "shield") | .target]' blocklist; }
-open_busy_shop() {
-    open_shop
-    earlier_sources=$(sources_of_decisions)
-}
+# Before NetGuard is installed, there are none.
+earlier_sources=$(sources_of_decisions 2>/dev/null) || earlier_sources=[]
+open_busy_shop() { open_shop; }
 has_alert_about() { query "any(.alerts[] | .. | strings; test(\"\\\\b$1\\\\b\"))" alerts; }
 
-lost_requests() { cat "$visits"/* | grep ^lost | sort | uniq -c; }
-# has_requests NUMBER: succeeds once each customer has sent that many, or one has lost a request.
-has_requests() {
-    local file
-    if lost_requests; then return; fi
-    for file in "$visits"/*; do [ "$(wc -l <"$file")" -ge "$1" ] || return; done
-}
-# A wrong decision gets the time of 20 requests to take effect.
+# A wrong decision gets the time of 10 requests to take effect.
 check_nobody_is_harmed() {
-    local file most lost sources innocents
-    most=$(for file in "$visits"/*; do wc -l <"$file"; done | sort -n | tail -n 1)
-    eventually "the customers have gone on" has_requests $((most + 20))
+    local lost sources innocents
+    await_requests 10
     lost=$(lost_requests) || true
-    sources=$(sources_of_decisions) || fail "the coordinators do not answer. Requests of customers: ${lost:-none lost}"
+    sources=$(sources_of_decisions) || fail "the coordinators do not answer. Lost requests: ${lost:-none}"
     innocents=$(jq -r ". - $earlier_sources - \$ARGS.positional | join(\" \")" --args "${attackers[@]}" <<<"$sources")
-    [ -z "$lost$innocents" ] || fail "decisions about others than attackers: ${innocents:-none}. Requests of customers: ${lost:-none lost}"
-    say "customers have lost none of $(cat "$visits"/* | wc -l) requests, and only attackers have decisions"
+    [ -z "$lost$innocents" ] || fail "decisions about others than attackers: ${innocents:-none}. Lost requests: ${lost:-none}"
+    say "customers have lost no request, and only attackers have decisions"
 }

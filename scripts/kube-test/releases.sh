@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Removes the installed release, and installs an earlier one.
 source scripts/kube-test/images.sh
+source scripts/kube-test/site.sh
 
 is_clean() {
     local left
@@ -40,6 +41,7 @@ console() {
 enable_new_features() {
     eventually "the cluster enables its new features" admin coordinators upgrade
     eventually "a console answers" console /ui/sign-in --fail
-    eventually "status has no problem" admin status --check
+    # The new installation has default values, which declare no balancer.
+    eventually "status has no unexpected problem" has_no_problem "$site_balancer"
     check_lasting_block
 }

@@ -6,7 +6,7 @@
 #   scripts/kube-test/run.sh run COMMAND…    runs a command there, such as `kubectl get pods -A` or `admin status`
 # NETGUARD_LAB_BIN can name a directory with the program `netguard`, which is otherwise built. Logs are in target/kube-test.
 # NETGUARD_RELEASED does the same for the previous release. KUBE_TEST_SKIP lists stages that a whole run leaves out.
-# Not tested: pulling images, the static program of `make image`, NetworkPolicies, an ingress controller.
+# Not tested: pulling images, the static program of `make image`, NetworkPolicies, other ingress controllers than Traefik.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 control() { scripts/as-root.sh scripts/kube-test/control.sh "$@"; }
@@ -25,8 +25,9 @@ build_for() {
 
 case ${1:-} in
 '')
-    stages=(images install consoles health upgrade scan pod-logs pod-scan unlisted-balancer listed-balancer bypass flood
-        rollback scaling lost-volumes reinstall from-0.5.0 deleted-node documentation compose)
+    stages=(images site install consoles ingress health login upgrade scan pod-logs addresses pod-scan forward-auth
+        unlisted-balancer listed-balancer outside-host bypass flood rollback scaling lost-volumes reinstall from-0.5.0
+        deleted-node documentation compose)
     for stage in ${KUBE_TEST_SKIP:-}; do mapfile -t stages < <(printf '%s\n' "${stages[@]}" | grep -vxF "$stage"); done
     scripts/setup/install-kube.sh
     build_for "${stages[@]}"

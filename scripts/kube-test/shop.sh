@@ -1,9 +1,10 @@
 # shellcheck shell=bash
 # A web server in a pod, and its clients outside of the cluster.
-source scripts/kube-test/stage.sh
+source scripts/kube-test/visits.sh
 
 # At the first NodePort the server sees the addresses of clients, at the second one that of node-1.
 direct=$(address_of_node 2):30443 balanced=$(address_of_node 1):30444
+export direct balanced
 
 # Prints a new address of the namespace `outside`.
 new_client() {
@@ -25,13 +26,9 @@ gets_no_answer() {
 # Prints the block of this address, if it is effective on both nodes.
 effective_block() { query 'first(.decisions[] | select(.verb == "block" and [.hosts[].effective] == [true, true]))' explain "$1"; }
 
-# Also sets `customer`, a client that never attacks.
+# Enforces decisions, and sets `customer`, a client that never attacks.
 open_shop() {
-    ensure namespace shop
-    ensure secret tls storefront -n shop --cert "$work/server.crt" --key "$work/server.key"
-    quietly kubectl apply -n shop -f "$here/config/shop.yaml"
     quietly admin policy apply --mode enforce
     customer=$(new_client)
-    eventually "a customer is served at a NodePort of node-2" request "$customer" "$direct"
-    eventually "and at one of node-1" request "$customer" "$balanced"
+    check "a new customer is served" request "$customer" "$direct"
 }

@@ -19,6 +19,7 @@ need sysctl procps
 [ ${#missing[@]} = 0 ] || scripts/setup/install-packages.sh "${missing[@]}"
 scripts/setup/install-helm.sh
 scripts/setup/install-jaeger.sh
+scripts/setup/install-traefik.sh
 
 packages="${from_conda[*]} ${from_debian[*]}"
 if grep -qsxF "$packages" "$place/packages"; then exit 0; fi

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs Traefik into target/tools for `make peers-test`. Debian has no package for it, so the script uses an
-# installed traefik, or the package of conda-forge.
+# Installs Traefik into target/tools for `make peers-test` and `make kube-test`. Debian has no package for it,
+# so the script uses an installed traefik, or the package of conda-forge.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 version=3.6.12

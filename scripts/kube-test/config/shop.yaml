@@ -1,4 +1,4 @@
-# A web server with HTTPS and HTTP on node-2. Nothing here is written for NetGuard.
+# A web server with HTTPS and HTTP on node-2, behind an Ingress and at NodePorts. Nothing here is written for NetGuard.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: storefront}
@@ -37,11 +37,16 @@ spec:
   template:
     metadata: {labels: {app: storefront}}
     spec:
-      nodeSelector: {kubernetes.io/hostname: node-2}
+      affinity:
+        nodeAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - {weight: 100, preference: {matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [node-2]}]}}
       containers:
         - name: web
           image: localhost/nginx:1
           command: [nginx, -e, stderr, -c, /config/nginx.conf]
+          readinessProbe: {httpGet: {port: 8080}, timeoutSeconds: 5}
+          lifecycle: {preStop: {sleep: {seconds: 8}}}
           volumeMounts:
             - {name: config, mountPath: /config}
             - {name: tls, mountPath: /tls}
@@ -68,3 +73,22 @@ spec:
   externalTrafficPolicy: Cluster
   selector: {app: storefront}
   ports: [{name: https, port: 8443, nodePort: 30444}, {name: http, port: 8080, nodePort: 30080}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: storefront}
+spec:
+  selector: {app: storefront}
+  ports: [{name: http, port: 80, targetPort: 8080}]
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: storefront}
+spec:
+  ingressClassName: traefik
+  tls: [{hosts: [shop.example], secretName: storefront}]
+  rules:
+    - host: shop.example
+      http: &everything {paths: [{path: /, pathType: Prefix, backend: {service: {name: storefront, port: {name: http}}}}]}
+    # Scanners and health checks know only an address.
+    - http: *everything

@@ -3,13 +3,18 @@
 source scripts/kube-test/shop.sh
 open_shop
 
-pod=$(pods app=storefront | jq -r '.[0].status.podIP')
-index=$(kubectl exec -n shop deployment/storefront -- busybox cat /sys/class/net/eth0/iflink)
+# The two programs also bypass the translation of addresses, so this copy of the shop belongs to no Service.
+kubectl get deployment -n shop storefront -o json | jq '{apiVersion: "v1", kind: "Pod", metadata: {name: "bypassed"}, spec: .spec.template.spec}' |
+    quietly kubectl create -n shop -f -
+quietly kubectl wait -n shop pod/bypassed --for condition=Ready --timeout 10m
+pod=$(kubectl get pod -n shop bypassed -o jsonpath='{.status.podIP}')
+index=$(kubectl exec -n shop bypassed -- busybox cat /sys/class/net/eth0/iflink)
 veth=$(on_node 2 ip -json link | jq -r ".[] | select(.ifindex == $index) | .ifname")
 uses() { query "any(.responders[]; .id == \"$1\" and .backend == \"$2\")" responders; }
 restore_node() {
     on_node 2 nft delete table inet closed
     for interface in eth0 "$veth"; do on_node 2 tc filter delete dev "$interface" ingress pref 1; done
+    quietly kubectl delete pod -n shop bypassed --now
 }
 
 # This rule proves the bypass: no packet reaches the pod through netfilter.

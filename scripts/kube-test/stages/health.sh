@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# What netguard-admin shows about a quiet cluster.
-source scripts/kube-test/stage.sh
+# What netguard-admin shows about a cluster that nobody attacks. Needs the stage `ingress`.
+source scripts/kube-test/site.sh
 
-eventually "status has no problem" admin status --check
+eventually "status has no unexpected problem" has_no_problem
 quietly admin doctor
 check "doctor in a coordinator's pod finds no fault, and checks no firewall" not grep -E "FAULT|firewall|cap-add|apt-get" "$work/last-command.log"
 

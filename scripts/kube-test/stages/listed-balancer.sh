@@ -23,7 +23,7 @@ check_probes() {
 
 set_values --set 'sensor.config.logs.proxies={10.0.8.0/24},sensor.config.logs.trusted_workloads={shop/storefront}'
 wait_for_fleet
-open_busy_shop
+open_shop
 start_balancer
 eventually "the new sensor reads the log of the shop" prints "shop.storefront" admin status
 check_probes
@@ -32,9 +32,10 @@ eventually "an alert names the address of node-1 in the tunnel" has_alert_about 
 # With flannel's DirectRouting, nodes of one network need no tunnel, and the log has the main address of node-1.
 route_pods direct
 trap 'route_pods overlay; stop_jobs' EXIT
-eventually "without the tunnel, the log names node-1" prints "^$(address_of_node 1) " kubectl logs -n shop deployment/storefront --tail 20
+eventually "without the tunnel, the log names node-1" prints "^$(address_of_node 1) " kubectl logs -n shop deployment/storefront --tail 100
 check_probes
 eventually "an alert names that address too" has_alert_about "$(address_of_node 1)"
 
-set_values --set-json 'sensor.config.logs={"proxies": [], "trusted_workloads": []}'
+leave_balancer
+quietly helm rollback netguard --namespace $system "${until_ready[@]}"
 wait_for_fleet

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Probes and slow requests come through a balancer that no setting names.
 source scripts/kube-test/balancer.sh
-open_busy_shop
+open_shop
 start_balancer
 
 probe "$by_tcp"
@@ -23,3 +23,4 @@ eventually "a problem in status names the balancer" query "any(.attention[]; con
 send_slowly 40 "$direct_http"
 eventually "slow requests without the balancer lead to a block" effective_block "$attacker"
 check_nobody_is_harmed
+leave_balancer
