@@ -107,10 +107,14 @@ fn lowest_limit(root: &Path, memberships: &str) -> Option<u64> {
     let mut limits: Vec<u64> = Vec::new();
     for (controller, group) in memberships.lines().filter_map(|line| line.split_once(':')?.1.split_once(":/"))
     {
-        let file = if controller.is_empty() { "memory.max" } else { "memory.limit_in_bytes" };
+        // Above `memory.high`, the kernel slows a process down.
+        let files: &[&str] =
+            if controller.is_empty() { &["memory.max", "memory.high"] } else { &["memory.limit_in_bytes"] };
         for parent in Path::new(group).ancestors() {
-            let text = fs::read_to_string(root.join(controller).join(parent).join(file));
-            limits.extend(text.ok().and_then(|text| text.trim().parse::<u64>().ok()));
+            for file in files {
+                let text = fs::read_to_string(root.join(controller).join(parent).join(file));
+                limits.extend(text.ok().and_then(|text| text.trim().parse::<u64>().ok()));
+            }
         }
     }
     limits.into_iter().min().filter(|bytes| *bytes <= MAX_LIMIT)
@@ -126,6 +130,8 @@ mod tests {
         for (file, text) in [
             ("slice/memory.max", "1073741824\n"),
             ("slice/unit/memory.max", "max\n"),
+            ("slice/unit/memory.high", "max\n"),
+            ("slice/throttled/memory.high", "536870912\n"),
             ("memory/memory.limit_in_bytes", "9223372036854771712\n"),
             ("memory/pod/memory.limit_in_bytes", "1073741824\n"),
         ] {
@@ -135,6 +141,7 @@ mod tests {
         }
         let limit = |memberships| lowest_limit(root.path(), memberships);
         assert_eq!(limit("0::/slice/unit\n"), Some(1 << 30));
+        assert_eq!(limit("0::/slice/throttled\n"), Some(1 << 29));
         assert_eq!(limit("5:cpu:/\n4:memory:/pod\n"), Some(1 << 30));
         assert_eq!(limit("4:memory:/\n0::/other\n"), None);
     }
