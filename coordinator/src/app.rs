@@ -162,7 +162,7 @@ fn start(
         {
             tracing::warn!("there is no backup from before the upgrade: {error:#}");
         }
-        components.serve_agents(agents, &metrics).await?;
+        components.serve_agents(agents, &metrics, &readiness).await?;
         components.start_tasks();
         components.start_kubernetes_tasks();
         let sessions = access.sessions.clone();

@@ -3,6 +3,7 @@
 use netguard_core::identity::Role::{
     self, AdminOperator, AdminOwner, AdminViewer, Console, Coordinator, Decoy, Relay, Responder, Sensor,
 };
+use std::collections::BTreeSet;
 
 /// The callers that are allowed to use a method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,8 +68,8 @@ const EXPIRING_ROLES: Access =
 const RELAY: Access = Access::Roles(&[Relay]);
 const CONSOLE: Access = Access::Roles(&[Console]);
 
-/// Returns the row of a method of gRPC's health service, which has no protocol file here.
-const fn health(method: &'static str, is_streaming: bool) -> MethodRules {
+/// Returns the row of a method of gRPC's health service or reflection, which have no protocol file here.
+const fn standard(method: &'static str, is_streaming: bool) -> MethodRules {
     let access = Access::Roles(Role::ALL);
     MethodRules {
         method,
@@ -87,8 +88,10 @@ macro_rules! role_table {
         /// operation to the coordinator's `check_access`, so that nobody can do more there.
         pub const ROLE_TABLE: &[MethodRules] = &[
             $($row,)*
-            health("/grpc.health.v1.Health/Check", false),
-            health("/grpc.health.v1.Health/Watch", true),
+            standard("/grpc.health.v1.Health/Check", false),
+            standard("/grpc.health.v1.Health/Watch", true),
+            standard("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", true),
+            standard("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", true),
         ];
 
         /// The rows of the calls that admins and people make, by the names of the calls.
@@ -107,6 +110,14 @@ include!(concat!(env!("OUT_DIR"), "/forwarded_calls.rs"));
 #[must_use]
 pub fn rules_of(method: &str) -> Option<&'static MethodRules> {
     ROLE_TABLE.iter().find(|row| row.method == method)
+}
+
+/// Returns the names of the services of `netguard.v1`, which are those for agents and admins.
+#[must_use]
+pub fn public_services() -> Vec<&'static str> {
+    let services = ROLE_TABLE.iter().filter_map(|row| row.method.split('/').nth(1));
+    let public: BTreeSet<_> = services.filter(|name| name.starts_with("netguard.v1.")).collect();
+    public.into_iter().collect()
 }
 
 #[cfg(test)]
@@ -133,10 +144,10 @@ mod tests {
         assert!(declared.len() >= 35, "the descriptor names the services: {declared:?}");
         let rows: BTreeMap<String, bool> = ROLE_TABLE
             .iter()
-            .filter(|row| !row.method.starts_with("/grpc.health.v1."))
+            .filter(|row| !row.method.starts_with("/grpc."))
             .map(|row| (row.method.to_owned(), row.is_streaming))
             .collect();
         assert_eq!(rows, declared);
-        assert_eq!(rows.len() + 2, ROLE_TABLE.len(), "no row is there twice");
+        assert_eq!(rows.len() + 4, ROLE_TABLE.len(), "no row is there twice");
     }
 }

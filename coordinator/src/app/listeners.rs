@@ -7,6 +7,7 @@ use crate::{
         alerts::AlertApi,
         bouncers::{self, BouncerApi},
         enroll::{EnrolmentService, RefusalLog},
+        health, reflection,
     },
     sign_in::SignIn,
 };
@@ -18,10 +19,12 @@ use netguard_daemon::{
     client::Lane,
     drain::Drain,
     metrics::Metrics,
+    readiness::Readiness,
     server::{self, Limits, TlsListener},
 };
 use netguard_proto::{
     MAX_MESSAGE_BYTES,
+    methods::public_services,
     v1::{
         admin_service_server::AdminServiceServer, alert_service_server::AlertServiceServer,
         enroll_service_server::EnrollServiceServer, relay_service_server::RelayServiceServer,
@@ -77,18 +80,29 @@ impl Components<'_> {
     /// Serves agents, consoles and admins, and hosts that enrol.
     ///
     /// Errors: the settings of Kubernetes or of the OpenID Connect provider cannot be used.
-    pub(super) async fn serve_agents(&self, listener: TlsListener, metrics: &Metrics) -> anyhow::Result<()> {
+    pub(super) async fn serve_agents(
+        &self,
+        listener: TlsListener,
+        metrics: &Metrics,
+        readiness: &Readiness,
+    ) -> anyhow::Result<()> {
         let Self { config, consensus, node, ring, pipeline, access, drain, .. } = *self;
-        let admin =
-            Admin::new(consensus.clone(), node.clone(), ring.clone(), pipeline.clone(), config.into());
+        let trace_url = config.telemetry.trace_url.clone();
+        let admin = Admin::new(
+            consensus.clone(),
+            node.clone(),
+            ring.clone(),
+            pipeline.clone(),
+            config.into(),
+            trace_url,
+        );
         drain.spawn_until_drain(admin.clone().lead());
         let sign_in = SignIn::new(consensus.clone(), config.sign_in.clone(), access.metrics.clone())?;
         drain.spawn_until_drain(sign_in.clone().record_refused());
         let enrolment = self.enrolment_service(metrics)?;
         let alerts = AlertApi::new(consensus.clone(), node.cluster.clone());
-        let (health, health_service) = tonic_health::server::health_reporter();
-        health.set_serving::<AdminServiceServer<Admin>>().await;
-        let routes = Routes::new(health_service)
+        let health = health::start(public_services(), readiness.clone(), drain).await;
+        let routes = reflection::add_to(Routes::new(health), public_services())
             .add_service(pipeline.sensor_service())
             .add_service(pipeline.responder_service())
             .add_service(pipeline.content_service())

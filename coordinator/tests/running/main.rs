@@ -51,4 +51,5 @@ mod secrets;
 mod sign_in;
 mod silent_faults;
 mod stale_answers;
+mod standard_services;
 mod unstored_events;

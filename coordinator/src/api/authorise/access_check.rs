@@ -310,7 +310,9 @@ mod tests {
                 | "ExportContent" => role == AdminOwner,
                 _ => matches!(role, AdminViewer | AdminOperator | AdminOwner),
             },
-            "grpc.health.v1.Health" => true,
+            "grpc.health.v1.Health"
+            | "grpc.reflection.v1.ServerReflection"
+            | "grpc.reflection.v1alpha.ServerReflection" => true,
             "netguard.peer.v1.RaftService"
             | "netguard.peer.v1.ClusterService"
             | "netguard.peer.v1.AuthorityService" => role == Coordinator,
