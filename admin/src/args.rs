@@ -47,11 +47,11 @@ use crate::{
     lists::{ListFormat, parse_ttl},
     moment::parse_seconds,
     output::Format,
-    trace_url::TraceUrl,
 };
 use clap::{Args, Parser, Subcommand};
 use help::Arranged as _;
 pub use help::{EVERYDAY_COMMANDS, with_groups};
+use netguard_client::trace_url::TraceUrl;
 use netguard_core::decision::Ports;
 use std::path::PathBuf;
 
@@ -445,7 +445,7 @@ pub enum Command {
         /// Address or prefix, a service such as tcp/10.0.0.1:80, account:NAME, host:NAME, or the id of a decision
         #[arg(value_name = "SUBJECT")]
         subject: String,
-        /// URL of a trace in your tracing system, such as http://jaeger:16686/trace/{trace_id}: adds a link to each decision
+        /// URL of a trace in your tracing system, such as http://jaeger:16686/trace/{trace_id}, instead of the coordinators' `telemetry.trace_url`
         #[arg(long, env = "NETGUARD_TRACE_URL", value_name = "URL")]
         trace_url: Option<TraceUrl>,
         /// List every host, also if there are more than 100. JSON and YAML always do

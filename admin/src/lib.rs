@@ -10,7 +10,6 @@ pub mod lists;
 mod moment;
 mod output;
 mod target;
-mod trace_url;
 
 pub use args::{Cli, EVERYDAY_COMMANDS, ProxyConfigArgs, with_groups};
 pub use commands::services::describe_services;

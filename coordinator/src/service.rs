@@ -100,6 +100,7 @@ use account_changes::AccountChanges;
 use error::ServiceError;
 use ledger_copy::LedgerCopy;
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus};
+use netguard_daemon::telemetry::TraceUrl;
 use netguard_intel::Locations;
 use netguard_ledger::Ledger;
 use std::{sync::Arc, thread::available_parallelism};
@@ -128,6 +129,7 @@ struct ServiceState {
     locations: Locations,
     past: Past,
     retention: Retention,
+    trace_url: Option<TraceUrl>,
     backups: Backups,
     shared_blocks: tokio::sync::Mutex<shared_blocks::Followed>,
     watches: Arc<Semaphore>,
@@ -144,6 +146,7 @@ impl Service {
         ring: Arc<KeyRing>,
         pipeline: EvidencePipeline,
         retention: Retention,
+        trace_url: Option<TraceUrl>,
     ) -> Self {
         let [watches, component_watches] =
             [MAX_WATCHES, MAX_COMPONENT_WATCHES].map(|most| Arc::new(Semaphore::new(most)));
@@ -152,6 +155,7 @@ impl Service {
         let shared = ServiceState {
             backups: Backups::new(&consensus, &ring, &pipeline, &retention),
             retention,
+            trace_url,
             past: Past::start(pipeline.events().clone(), pipeline.stop.clone()),
             consensus,
             node,

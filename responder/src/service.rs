@@ -395,7 +395,7 @@ impl<B: Backend> Service<B> {
                 self.verify_schedule.failed(Instant::now());
             }
             for span in &batch.spans {
-                span.record("effective", is_applied);
+                spans::record_result(span, is_applied);
             }
             self.update_status();
         }

@@ -7,8 +7,8 @@ use crate::{
     escape,
     moment::{format_duration, time_left},
     output::{Output, View, pairs, table},
-    trace_url::TraceUrl,
 };
+use netguard_client::trace_url::TraceUrl;
 use netguard_proto::{
     json::{Decision, ExplainedDecision, Explanation, Technique},
     v1::ExplainRequest,
@@ -198,7 +198,9 @@ pub(super) async fn fetch(
     let mut explanation = Explanation::new(query, explained);
     for decision in &mut explanation.decisions {
         let trace = traces.as_ref().zip(decision.decision.trace_id.as_ref());
-        decision.trace_url = trace.and_then(|(traces, id)| traces.for_trace(id));
+        if let Some((traces, id)) = trace {
+            decision.trace_url = traces.for_trace(id);
+        }
     }
     Ok(explanation)
 }

@@ -155,6 +155,7 @@ pub(super) fn explanation() -> Explanation {
         techniques: texts(["T1046"]),
         because: "the policy's mode is `enforce`".into(),
         changed_at: Some(at(3)),
+        trace_url: String::new(),
     };
     Explanation {
         decisions: vec![explained],

@@ -17,6 +17,7 @@ use crate::{
     sign_in::SignIn,
 };
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus};
+use netguard_daemon::telemetry::TraceUrl;
 use netguard_proto::{LOCAL_READ_METADATA, STALE_METADATA, v1::*};
 use requests::{split, split_upload};
 use std::{pin::Pin, sync::Arc};
@@ -37,8 +38,9 @@ impl Admin {
         ring: Arc<KeyRing>,
         pipeline: EvidencePipeline,
         retention: crate::backups::Retention,
+        trace_url: Option<TraceUrl>,
     ) -> Self {
-        Self { service: Service::new(consensus, node, ring, pipeline, retention) }
+        Self { service: Service::new(consensus, node, ring, pipeline, retention, trace_url) }
     }
 
     /// Returns the service with which consoles sign people in.

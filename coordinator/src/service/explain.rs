@@ -83,6 +83,8 @@ pub(crate) struct ExplainedDecision {
     /// When the decision became what it is: it was made, or extended by new evidence or a repeated import. `None`
     /// if that was too long ago.
     pub(crate) changed_at: Option<Timestamp>,
+    /// The page of its trace in the tracing system.
+    pub(crate) trace_url: Option<String>,
 }
 
 impl ExplainTarget {
@@ -190,6 +192,10 @@ impl Service {
         Ok(self.locate_explanation(self.explanation(target, request.brief).await.into()))
     }
 
+    fn trace_page(&self, decision: &Decision) -> Option<String> {
+        self.shared.trace_url.as_ref()?.for_trace(decision.trace.trace_id())
+    }
+
     async fn explanation(&self, target: ExplainTarget, is_brief: bool) -> Explanation {
         let (ledger, rules) = (self.ledger(), self.shared.pipeline.rules());
         let mut live: Vec<Decision> = ledger
@@ -233,6 +239,7 @@ impl Service {
                 techniques: techniques(decision, &rules),
                 because: reason::enforcement_reason(&ledger, decision),
                 changed_at: self.shared.consensus.committed_at(decision.revision),
+                trace_url: self.trace_page(decision),
             });
         }
         for ended in ended {
@@ -245,6 +252,7 @@ impl Service {
                 techniques: techniques(&ended.decision, &rules),
                 because: String::new(),
                 changed_at: None,
+                trace_url: self.trace_page(&ended.decision),
             });
         }
         let detected = ledger.detections().filter(|detection| target.includes(detection));

@@ -13,7 +13,7 @@ use netguard_core::{
     decision::{Decision, DecisionId},
     trace::TraceParent,
 };
-use netguard_daemon::telemetry::{set_parent, traceparent_of};
+use netguard_daemon::telemetry::{set_error, set_parent, traceparent_of};
 use netguard_ledger::{Actor, Applied, Command, Outcome, Request, RequestId};
 use netguard_proto::v1;
 use sha2::{Digest, Sha256};
@@ -72,7 +72,7 @@ impl Service {
         let copy = self.copy.clone();
         let span = match &copy {
             Some(_) => tracing::Span::none(),
-            None => tracing::info_span!("admin.write", action, %caller),
+            None => tracing::info_span!("admin.write", action, %caller, otel.kind = "server"),
         };
         set_parent(&span, &traceparent);
         // Without a tracer of its own, the coordinator passes the caller's context on unchanged.
@@ -134,7 +134,12 @@ impl Writer {
             return copy.apply(&self.consensus, Request { id, at, actor, trace, command }).await;
         }
         let proposed = self.consensus.propose(id, self.actor(), self.trace.clone(), command);
-        Ok(proposed.instrument(self.span.clone()).await?)
+        let applied =
+            proposed.instrument(self.span.clone()).await.inspect_err(|error| set_error(&self.span, error))?;
+        if let Err(refusal) = &applied.outcome {
+            set_error(&self.span, refusal);
+        }
+        Ok(applied)
     }
 
     /// Commits a command, as [`Self::commit`], and describes its outcome.

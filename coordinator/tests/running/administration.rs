@@ -20,6 +20,18 @@ async fn decisions(cluster: &Cluster) -> Vec<Decision> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_explanation_links_to_the_trace_of_a_decision() {
+    let cluster = Cluster::start().await;
+    let mut owner = cluster.owner().await;
+    let trace = "4bf92f3577b34da6a3ce929d0e0e4736";
+    let traceparent = format!("00-{trace}-00f067aa0ba902b7-01");
+    owner.block(BlockRequest { traceparent, ..block("203.0.113.7") }).await.unwrap();
+    let request = ExplainRequest { what: "203.0.113.7".into(), brief: false };
+    let explained = owner.explain(request).await.unwrap().into_inner();
+    assert_eq!(explained.decisions[0].trace_url, format!("https://jaeger.example/trace/{trace}"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_block_is_listed_explained_audited_and_lifted() {
     let cluster = Cluster::start().await;
     let mut owner = cluster.owner().await;

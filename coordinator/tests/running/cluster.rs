@@ -14,6 +14,7 @@ use netguard_daemon::{
     client::{self, ClientError},
     drain::Drain,
     identity::{Identity, JoinToken, NewKey, new_key, pinned_channel},
+    telemetry::TelemetryConfig,
 };
 use netguard_proto::{
     COORDINATOR_SERVER_NAME,
@@ -33,6 +34,9 @@ pub(crate) const TIMEOUT: Duration = waiting::TIMEOUT;
 
 /// If a socket of this name exists beside the nodes' directories, they send their events to it.
 pub(crate) const EVENTS: &str = "events";
+
+/// The setting `telemetry.trace_url` of all coordinators.
+const TRACE_URL: &str = "https://jaeger.example/trace/{trace_id}";
 
 pub(crate) struct Cluster {
     pub(crate) dir: TempDir,
@@ -208,6 +212,7 @@ async fn run_with_settings(data_dir: &Path, drain: Drain, settings: Settings) ->
         bouncer_listen: Some(listener.listen),
         bouncer_tls: listener.tls,
         sign_in,
+        telemetry: TelemetryConfig { trace_url: TRACE_URL.parse().ok(), ..TelemetryConfig::default() },
         ..local_config(data_dir)
     };
     testing::start(&config, &drain).await.unwrap()

@@ -29,6 +29,7 @@ pub mod replace;
 mod rotation;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
+pub mod trace_url;
 pub mod yaml;
 
 /// The result of a large `async` function that other crates call. The body of an `async fn` is compiled again in each

@@ -3,14 +3,21 @@
 //! Invariants: the log filter has no influence on which spans exist; standard output is only for the program's own
 //! output.
 
+mod destination;
+mod export;
 mod repeats;
+mod resource;
 mod share;
 mod spans;
 
+pub use netguard_client::trace_url::TraceUrl;
+pub use opentelemetry::trace::SpanKind;
 pub use share::TraceShare;
-pub use spans::{LateSpan, TRACEPARENT, is_sampled, set_parent, traceparent_of};
+pub use spans::{LateSpan, TRACEPARENT, is_sampled, set_error, set_parent, traceparent_of};
 
 use anyhow::{Context as _, anyhow};
+use destination::Variables;
+use export::Exporter;
 use opentelemetry_sdk::trace::SdkTracerProvider;
 use repeats::RepeatLimiter;
 use schemars::JsonSchema;
@@ -31,11 +38,16 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct TelemetryConfig {
-    /// OTLP collector (gRPC) for traces, such as `http://host:4317`. Without it, no traces are exported.
+    /// OTLP collector for traces, such as `http://host:4317` or `https://host:4317`. The protocol is gRPC, unless
+    /// `OTEL_EXPORTER_OTLP_PROTOCOL` names another. Without it and `OTEL_EXPORTER_OTLP_ENDPOINT`, no traces are exported.
     pub otlp_endpoint: Option<String>,
-    /// Share of the traces without a decision that are exported, 0 to 1. Traces that led to a decision are always
-    /// exported.
-    pub sample: TraceShare,
+    /// Share of the traces without a decision that are exported, 0 to 1. The default is that of `OTEL_TRACES_SAMPLER`, or
+    /// 0.001. Traces that led to a decision are always exported.
+    pub sample: Option<TraceShare>,
+    /// URL of a trace in your tracing system, such as `http://jaeger:16686/trace/{trace_id}`. If coordinators have it,
+    /// `explain`, the console and the API link to the trace of each decision.
+    #[schemars(with = "Option<String>")]
+    pub trace_url: Option<TraceUrl>,
     /// Which log lines are written: a level such as `info`, or one for a component such as `netguard_sensor=debug`. The
     /// default is `info` with fewer messages of libraries.
     pub log: Option<String>,
@@ -74,7 +86,13 @@ impl Drop for TelemetryGuard {
 
 /// Starts logs and traces. Call it once in a process, inside the runtime.
 pub fn init(service: &'static str, config: &TelemetryConfig) -> anyhow::Result<TelemetryGuard> {
-    let provider = spans::provider(service, config.otlp_endpoint.as_deref())?;
+    let mut variables = Variables::of_process();
+    let destination = variables.destination(config.otlp_endpoint.as_deref(), config.sample)?;
+    let mut provider = spans::provider().with_resource(resource::describe(service, &variables));
+    if let Some(destination) = &destination {
+        provider = provider.with_batch_exporter(Exporter::new(service, destination.clone()));
+    }
+    let provider = provider.build();
     let filter = config.log.as_deref().unwrap_or(DEFAULT_FILTER);
     let also = format!("{filter},{}=trace", repeats::TARGET);
     let filter = EnvFilter::builder().parse(also).with_context(|| {
@@ -88,8 +106,12 @@ pub fn init(service: &'static str, config: &TelemetryConfig) -> anyhow::Result<T
         .with(spans::layer(&provider, service))
         .try_init()
         .map_err(|_| anyhow!("telemetry was started twice in this process"))?;
-    if config.otlp_endpoint.is_some() {
-        spans::export(&provider, service, config.sample);
+    for problem in &variables.problems {
+        tracing::warn!("{problem}");
+    }
+    if let Some(destination) = destination {
+        tracing::info!(collector = %destination.address(), protocol = ?destination.protocol, "exporting traces");
+        spans::export(&provider, service, destination.sample);
     }
     tokio::spawn(repeats.clone().write_summaries_regularly());
     Ok(TelemetryGuard { provider, repeats })
@@ -185,7 +207,7 @@ mod tests {
         for format in [LogFormat::Text, LogFormat::Json] {
             let buffer = Buffer::default();
             let writer = buffer.clone();
-            let provider = spans::provider("test", None).unwrap();
+            let provider = spans::provider().build();
             let log = tracing_subscriber::registry()
                 .with(lines(format, move || writer.clone()))
                 .with(spans::layer(&provider, "test"));

@@ -48,7 +48,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ),
     ("netguard-proto", &["netguard-core"]),
     ("netguard-client", &["netguard-core", "netguard-proto"]),
-    ("netguard-daemon", &["netguard-core", "netguard-client"]),
+    ("netguard-daemon", &["netguard-http", "netguard-core", "netguard-client"]),
     ("netguard-evidence", &["netguard-core", "netguard-proto", "netguard-client", "netguard-daemon"]),
     (
         "netguard-sensor",

@@ -73,7 +73,7 @@ pub struct ExplainedDecision {
     pub named_techniques: Vec<Technique>,
     /// Why it is enforced or only simulated, and which setting of the policy would change that.
     pub because: String,
-    /// Link to its trace, if the client has a tracing system.
+    /// Link to its trace, if `telemetry.trace_url` is set.
     pub trace_url: Option<String>,
     /// When it was made or last extended, if a coordinator of this version answered; 0 if that is not known any more.
     #[serde(skip)]
@@ -140,7 +140,8 @@ impl From<v1::ExplainedDecision> for ExplainedDecision {
             named_techniques: explained.techniques.iter().map(|id| Technique::of(id)).collect(),
             techniques: explained.techniques,
             because: explained.because,
-            trace_url: None,
+            trace_url: Some(explained.trace_url)
+                .filter(|url| url.starts_with("https://") || url.starts_with("http://")),
             changed_at_us: explained.changed_at,
         }
     }

@@ -3,7 +3,7 @@
 use super::Service;
 use crate::backend::Backend;
 use netguard_core::change::Change;
-use netguard_daemon::telemetry::set_parent;
+use netguard_daemon::telemetry::{set_error, set_parent};
 use netguard_proto::convert::Delta;
 use tracing::{Span, field::Empty, info_span};
 
@@ -25,6 +25,7 @@ impl<B: Backend> Service<B> {
             verb = Empty,
             target = Empty,
             effective = Empty,
+            otel.kind = "consumer",
         );
         set_parent(&span, delta.trace.as_str());
         let about = delta.changes.iter().find_map(|change| match change {
@@ -38,5 +39,13 @@ impl<B: Backend> Service<B> {
             span.record("target", tracing::field::display(target));
         }
         span
+    }
+}
+
+/// Records whether the firewall has the changes of a span.
+pub(super) fn record_result(span: &Span, is_applied: bool) {
+    span.record("effective", is_applied);
+    if !is_applied {
+        set_error(span, "the firewall was not changed: see the log of this responder");
     }
 }

@@ -10,7 +10,7 @@ use netguard_world::{
         process::Process,
     },
 };
-use opentelemetry_proto::tonic::trace::v1::Span;
+use opentelemetry_proto::tonic::trace::v1::{Span, span::SpanKind};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::TcpListener,
@@ -20,13 +20,13 @@ use std::{
 /// Far more time than it takes on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(180);
 /// The spans of a block, in this order.
-const SPANS: [&str; 6] = [
-    "sensor.batch",
-    "coordinator.judge",
-    "coordinator.propose",
-    "coordinator.commit",
-    "coordinator.push",
-    "responder.apply",
+const SPANS: [(&str, SpanKind); 6] = [
+    ("sensor.batch", SpanKind::Producer),
+    ("coordinator.judge", SpanKind::Consumer),
+    ("coordinator.propose", SpanKind::Internal),
+    ("coordinator.commit", SpanKind::Internal),
+    ("coordinator.push", SpanKind::Producer),
+    ("responder.apply", SpanKind::Consumer),
 ];
 
 fn listen(host: &Namespace, address: &str) -> anyhow::Result<TcpListener> {
@@ -105,7 +105,9 @@ fn has_complete_trace(spans: &[Span]) -> bool {
             }
             at.name
         };
-        SPANS.iter().all(|name| ours.values().any(|span| span.name == *name && root(span) == SPANS[0]))
+        SPANS.iter().all(|(name, kind)| {
+            ours.values().any(|span| span.name == *name && span.kind() == *kind && root(span) == SPANS[0].0)
+        })
     })
 }
 

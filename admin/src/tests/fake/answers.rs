@@ -111,6 +111,7 @@ pub(super) fn explanation() -> Explanation {
         techniques: vec!["T1499.002".into(), HOSTILE.into()],
         because: HOSTILE.into(),
         changed_at: None,
+        trace_url: String::new(),
         other_hosts: Vec::new(),
     };
     Explanation {

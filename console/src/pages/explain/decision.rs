@@ -64,6 +64,7 @@ fn decided(explained: &ExplainedDecision, now: Moment) -> Markup {
             span { (state_badge(decision)) @if !explained.active { " " (badge(Tone::Neutral, "ended")) } }
         }
         (facts(explained, now))
+        @if let Some(page) = &explained.trace_url { p { a rel="noreferrer" href=(page) { "Open the trace" } } }
         @if !decision.claims.is_empty() { (claims(decision, now)) }
         @if !decision.score_parts.is_empty() {
             details { summary { "Scores at the decision" } p { (prose(&decision.reason)) } (score(decision)) }

@@ -58,6 +58,16 @@ async fn a_block_is_explained_in_one_sentence_with_its_undo() {
 }
 
 #[tokio::test]
+async fn a_decision_links_to_its_trace_if_that_is_a_web_page() {
+    for (url, is_linked) in [("https://jaeger.example/trace/4bf9", true), ("javascript:4bf9", false)] {
+        let fake = FakeCoordinator::start().await;
+        fake.answer("Explain", move |_: v1::ExplainRequest| Ok(decision(|it| it.trace_url = url.into())));
+        let page = explain(&fake, "203.0.113.7").await;
+        assert_eq!(page.body.contains(&format!("href=\"{url}\"")), is_linked, "{}", page.body);
+    }
+}
+
+#[tokio::test]
 async fn a_shielded_host_is_not_offered_to_be_blocked() {
     let fake = FakeCoordinator::start().await;
     fake.answer("Explain", |_: v1::ExplainRequest| {

@@ -10,7 +10,7 @@ use super::{
 use crate::{enforcement::agents::Connection, pipeline_metrics::PipelineMetrics};
 use netguard_cluster::raft::{ClusterView, Consensus, RevisionChanges};
 use netguard_core::trace::TraceParent;
-use netguard_daemon::telemetry::LateSpan;
+use netguard_daemon::telemetry::{LateSpan, SpanKind};
 use netguard_ledger::Ledger;
 use netguard_proto::{
     SLOW_FROM_REPORT_AFTER_MS, SLOW_INTERVAL,
@@ -265,7 +265,9 @@ impl Subscriber {
         }
         let mut first = None;
         let trace = revision.pushed.get_or_init(|| {
-            let mut span = LateSpan::child("coordinator.push", SystemTime::now(), revision.trace.as_str());
+            let parent = revision.trace.as_str();
+            let mut span =
+                LateSpan::child_of_kind("coordinator.push", SpanKind::Producer, SystemTime::now(), parent);
             span.set("coordinator", self.consensus.node_id().to_string());
             span.set("revision", i64::try_from(revision.revision).unwrap_or(i64::MAX));
             span.set("responders", self.metrics.subscribers.get());

@@ -12,7 +12,7 @@ use netguard_core::{
     trace::TraceParent,
 };
 use netguard_daemon::{
-    telemetry::{set_parent, traceparent_of},
+    telemetry::{set_error, set_parent, traceparent_of},
     ticks::Ticks,
 };
 use netguard_judge::Proposal;
@@ -152,6 +152,7 @@ impl ProposalSender {
         }
         let span = tracing::info_span!(
             "coordinator.propose", decision = %decision.id, verb = %decision.verb, target = %decision.target,
+            attack = decision.kinds.first().map(tracing::field::display),
             simulated = decision.is_simulated(), outcome = tracing::field::Empty,
         );
         set_parent(&span, decision.trace.as_str());
@@ -200,6 +201,7 @@ impl ProposalSender {
                 Err(error) => {
                     tracing::error!(decision = %decision.id, target = %decision.target, %error, "gave up a proposal");
                     self.events.emit_held_back(decision, &error.to_string());
+                    set_error(&tracing::Span::current(), &error);
                     self.allow_again(decision.verb, decision.target).await;
                     return "given_up";
                 }
@@ -225,6 +227,7 @@ impl ProposalSender {
 
     fn record_refusal(&self, decision: &Decision, refusal: &Refusal) {
         tracing::info!(target = %decision.target, verb = %decision.verb, %refusal, "the ledger refused a proposal");
+        set_error(&tracing::Span::current(), refusal);
         let mut refused = self.refused.lock().unwrap_or_else(PoisonError::into_inner);
         refused.push_back((Instant::now() + REFUSED_FOR, decision.verb, decision.target));
         if refused.len() > MAX_REFUSED {

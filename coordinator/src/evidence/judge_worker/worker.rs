@@ -15,7 +15,7 @@ use netguard_core::{
     decision::Proof, evidence::EvidenceRecord, kind::Kind, net::Prefix, rules::RuleSet, time::Timestamp,
     trace::TraceParent,
 };
-use netguard_daemon::telemetry::{self, LateSpan};
+use netguard_daemon::telemetry::{self, LateSpan, SpanKind};
 use netguard_intel::Sets;
 use netguard_judge::{self as judge, Arrival, BatchId, Judge, Proposal};
 use netguard_ledger::{Command, Ledger};
@@ -340,6 +340,7 @@ impl JudgeThread {
         let batches = std::mem::take(&mut proposal.batches);
         if let Err(proposal) = self.proposals.submit(proposal) {
             self.metrics.count_dropped("judging", "proposals_full", 1);
+            span.set_error("a proposal was dropped, because too many wait for the ledger");
             self.judge.allow_repeated_proposal(&proposal.target, proposal.verb);
         }
         for batch in &batches {
@@ -378,7 +379,7 @@ impl JudgeThread {
 }
 
 fn span_of(sub_batch: &SubBatch, began: SystemTime) -> LateSpan {
-    let mut span = LateSpan::child(JUDGE_SPAN, began, sub_batch.trace.as_str());
+    let mut span = LateSpan::child_of_kind(JUDGE_SPAN, SpanKind::Consumer, began, sub_batch.trace.as_str());
     span.set("sensor", sub_batch.sensor.clone());
     span.set("sequence", i64::try_from(sub_batch.sequence).unwrap_or(i64::MAX));
     span.set("records", i64::try_from(sub_batch.records.len()).unwrap_or(i64::MAX));

@@ -13,6 +13,7 @@ impl From<ExplainedDecision> for v1::ExplainedDecision {
             techniques: explained.techniques,
             because: explained.because,
             changed_at: Some(wire_time(explained.changed_at)),
+            trace_url: explained.trace_url.unwrap_or_default(),
         }
     }
 }

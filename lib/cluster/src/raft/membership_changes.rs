@@ -32,6 +32,9 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 const SECOND_STEP_TIMEOUT: Duration = Duration::from_secs(5);
 
 type WriteError = RaftError<u64, ClientWriteError<u64, Member>>;
+const ADD_SPAN: &str = "raft.add_member";
+const REMOVE_SPAN: &str = "raft.remove_member";
+
 type Members = Arc<EffectiveMembership<u64, Member>>;
 
 /// Why this node did not make a membership change.
@@ -76,6 +79,20 @@ impl From<WriteError> for ChangeFailure {
     }
 }
 
+/// Makes a change of one member within a span.
+async fn traced(
+    name: &'static str,
+    member: NodeId,
+    change: impl Future<Output = Result<u64, ChangeFailure>>,
+) -> Result<u64, ChangeFailure> {
+    let mut span = LateSpan::child(name, SystemTime::now(), "");
+    span.set("member", member.to_string());
+    change.await.inspect_err(|failure| match failure {
+        ChangeFailure::NotLeader => span.set_error("this coordinator is no longer the leader"),
+        ChangeFailure::Error(error) => span.set_error(error),
+    })
+}
+
 impl Consensus {
     pub(super) async fn change_as_leader(&self, actor: &Actor, change: &Of) -> Result<u64, ChangeFailure> {
         if self.inner.raft.metrics().borrow().current_leader != Some(self.inner.node_id) {
@@ -87,10 +104,12 @@ impl Consensus {
             Of::Add(add) => {
                 let member = Member { peer: add.peer_address.clone(), agent: add.agent_address.clone() };
                 let replaced = self.dead_members_at(&member.peer, add.id, None).await?;
-                self.add_as_leader(actor, add.id, member, replaced).await
+                traced(ADD_SPAN, add.id, self.add_as_leader(actor, add.id, member, replaced)).await
             }
             Of::Replace(replace) => self.replace_as_leader(actor, replace).await,
-            Of::Remove(remove) => self.remove_as_leader(actor, remove.id).await,
+            Of::Remove(remove) => {
+                traced(REMOVE_SPAN, remove.id, self.remove_as_leader(actor, remove.id)).await
+            }
         }
     }
 
@@ -111,7 +130,7 @@ impl Consensus {
         } else if members.get_node(&id).is_none() {
             return Err(MembershipError::NotMember(old).into());
         }
-        self.add_as_leader(actor, id, member, replaced).await
+        traced(ADD_SPAN, id, self.add_as_leader(actor, id, member, replaced)).await
     }
 
     /// Returns the members at this address other than `id` and `named`. They must be dead, since messages to the
@@ -161,8 +180,6 @@ impl Consensus {
         member: Member,
         replaced: BTreeSet<NodeId>,
     ) -> Result<u64, ChangeFailure> {
-        let mut span = LateSpan::child("raft.add_member", SystemTime::now(), "");
-        span.set("member", id.to_string());
         let members = self.current_members().await?;
         let is_voter = members.voter_ids().any(|voter| voter == id);
         if let Some(known) = members.get_node(&id) {
@@ -322,8 +339,6 @@ impl Consensus {
     }
 
     async fn remove_as_leader(&self, actor: &Actor, id: NodeId) -> Result<u64, ChangeFailure> {
-        let mut span = LateSpan::child("raft.remove_member", SystemTime::now(), "");
-        span.set("member", id.to_string());
         let members = self.current_members().await?;
         if members.get_node(&id).is_none() {
             let agent = self.ledger().agent(Role::Coordinator, &id.to_string()).cloned();

@@ -5,7 +5,7 @@ use crate::simulation::{PlantedFault, is_planted};
 use netguard_core::{shard::NodeId, time::Timestamp, trace::TraceParent};
 use netguard_daemon::{
     BoxFuture,
-    telemetry::{set_parent, traceparent_of},
+    telemetry::{set_error, set_parent, traceparent_of},
 };
 use netguard_ledger::{Actor, Applied, Command, Outcome, Request, RequestId};
 use netguard_proto::peer::{ProposeRequest, ProposeResponse, cluster_service_client::ClusterServiceClient};
@@ -113,11 +113,17 @@ impl Consensus {
                 span.record("log_index", written.log_id.index);
                 written.data.map_or(Attempt::Retry, Attempt::Applied)
             }
-            Ok(Err(WriteFailure::Stopped(why))) => Attempt::Stopped(why),
+            Ok(Err(WriteFailure::Stopped(why))) => {
+                set_error(&span, &why);
+                Attempt::Stopped(why)
+            }
             Err(_) if is_planted(PlantedFault::AcknowledgeWithoutMajority) => {
                 Attempt::Applied(Applied { log_index: 0, revision: 0, outcome: Ok(Outcome::Done) })
             }
-            Ok(Err(WriteFailure::Retry)) | Err(_) => Attempt::Retry,
+            Ok(Err(WriteFailure::Retry)) | Err(_) => {
+                set_error(&span, "this coordinator does not lead a majority");
+                Attempt::Retry
+            }
         }
     }
 

@@ -61,6 +61,9 @@ impl JsonSchema for TraceShare {
 }
 
 impl TraceShare {
+    pub(super) const NONE: Self = Self { threshold: 0 };
+    pub(super) const ALL: Self = Self { threshold: 1 << RANDOM_BITS };
+
     pub(super) fn includes(self, trace: TraceId) -> bool {
         let [.., a, b, c, d, e, f, g] = trace.to_bytes();
         u64::from_be_bytes([0, a, b, c, d, e, f, g]) < self.threshold

@@ -1,27 +1,25 @@
-//! Spans, and their export.
+//! Spans, and the choice of those that are exported.
 //!
 //! Invariants: a trace that led to a decision is exported completely, and of all others a share. Spans that are not
 //! exported are not created, so that they cost nothing. There is always a tracer provider, so trace ids exist with
 //! and without an exporter.
 
 use super::TraceShare;
-use anyhow::Context as _;
 use opentelemetry::{
     Context, KeyValue, Value,
     propagation::{Extractor, Injector, TextMapPropagator},
     trace::{
-        Span as _, SpanContext, SpanId, TraceContextExt as _, TraceId, Tracer as _, TracerProvider as _,
+        Span as _, SpanContext, SpanId, SpanKind, Status, TraceContextExt as _, TraceId, Tracer as _,
+        TracerProvider as _,
     },
 };
-use opentelemetry_otlp::WithExportConfig as _;
 use opentelemetry_sdk::{
-    Resource,
     propagation::TraceContextPropagator,
     trace::{
         IdGenerator, RandomIdGenerator, Sampler, SdkTracer, SdkTracerProvider, Span, TracerProviderBuilder,
     },
 };
-use std::{cell::Cell, sync::OnceLock, time::SystemTime};
+use std::{cell::Cell, fmt::Display, sync::OnceLock, time::SystemTime};
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 use tracing_subscriber::{Layer, filter::filter_fn};
 
@@ -36,34 +34,10 @@ struct Exporter {
     sample: TraceShare,
 }
 
-pub(super) fn provider(service: &'static str, endpoint: Option<&str>) -> anyhow::Result<SdkTracerProvider> {
-    let mut builder = builder(service);
-    if let Some(endpoint) = endpoint {
-        anyhow::ensure!(
-            endpoint.starts_with("http://") && endpoint.parse::<http::Uri>().is_ok(),
-            "telemetry.otlp_endpoint: `{endpoint}` is not of the form http://host:4317 (for TLS, use a local collector)"
-        );
-        let exporter = opentelemetry_otlp::SpanExporter::builder()
-            .with_tonic()
-            .with_endpoint(endpoint)
-            .build()
-            .with_context(|| format!("telemetry.otlp_endpoint: no exporter to `{endpoint}`"))?;
-        builder = builder.with_batch_exporter(exporter);
-    }
-    Ok(builder.build())
-}
-
-fn builder(service: &'static str) -> TracerProviderBuilder {
-    let mut resource = Resource::builder().with_service_name(service);
-    if let Ok(host) = std::fs::read_to_string("/proc/sys/kernel/hostname") {
-        resource = resource.with_attribute(KeyValue::new("host.name", host.trim().to_owned()));
-    }
+pub(super) fn provider() -> TracerProviderBuilder {
     // Spans that are not exported are not created at all. The others follow the decision of their parent.
     let sampler = Sampler::ParentBased(Box::new(Sampler::AlwaysOn));
-    SdkTracerProvider::builder()
-        .with_resource(resource.build())
-        .with_sampler(sampler)
-        .with_id_generator(Ids::default())
+    SdkTracerProvider::builder().with_sampler(sampler).with_id_generator(Ids::default())
 }
 
 /// Makes late spans use the provider's exporter, and exports a share of the traces without a decision.
@@ -111,17 +85,24 @@ impl LateSpan {
     /// trace.
     #[must_use]
     pub fn child(name: &'static str, began: SystemTime, parent: &str) -> Self {
+        Self::child_of_kind(name, SpanKind::Internal, began, parent)
+    }
+
+    /// Does the same for a span at which a trace arrives at this process or leaves it. Tracing systems draw their graph
+    /// of services from such spans.
+    #[must_use]
+    pub fn child_of_kind(name: &'static str, kind: SpanKind, began: SystemTime, parent: &str) -> Self {
         let parent = as_sampled(parse_context(parent).span().span_context());
         let context = Context::new().with_remote_span_context(parent.clone());
-        Self { span: start(name, began, &context), parent }
+        Self { span: start(name, kind, began, &context), parent }
     }
 
     /// Creates the first span of a trace with the ids in `own`, which its earlier children already refer to.
     #[must_use]
-    pub fn root(name: &'static str, began: SystemTime, own: &str) -> Self {
+    pub fn root(name: &'static str, kind: SpanKind, began: SystemTime, own: &str) -> Self {
         let own = as_sampled(parse_context(own).span().span_context());
         PRESET_IDS.set(own.is_valid().then(|| (own.trace_id(), own.span_id())));
-        let span = start(name, began, &Context::new());
+        let span = start(name, kind, began, &Context::new());
         PRESET_IDS.set(None);
         Self { span, parent: own }
     }
@@ -129,6 +110,13 @@ impl LateSpan {
     pub fn set(&mut self, key: &'static str, value: impl Into<Value>) {
         if let Some(span) = &mut self.span {
             span.set_attribute(KeyValue::new(key, value));
+        }
+    }
+
+    /// Marks the span as failed or refused.
+    pub fn set_error(&mut self, error: impl Display) {
+        if let Some(span) = &mut self.span {
+            span.set_status(Status::error(error.to_string()));
         }
     }
 
@@ -154,9 +142,10 @@ impl LateSpan {
     }
 }
 
-fn start(name: &'static str, began: SystemTime, parent: &Context) -> Option<Span> {
+fn start(name: &'static str, kind: SpanKind, began: SystemTime, parent: &Context) -> Option<Span> {
     let Exporter { tracer, .. } = EXPORTER.get()?;
-    Some(tracer.build_with_context(tracer.span_builder(name).with_start_time(began), parent))
+    let span = tracer.span_builder(name).with_kind(kind).with_start_time(began);
+    Some(tracer.build_with_context(span, parent))
 }
 
 fn as_sampled(context: &SpanContext) -> SpanContext {
@@ -205,6 +194,11 @@ pub fn set_parent(span: &tracing::Span, traceparent: &str) {
         // This fails for a span that is disabled or was entered. Then the trace is only interrupted here.
         let _ = span.set_parent(context);
     }
+}
+
+/// Marks a span as failed or refused.
+pub fn set_error(span: &tracing::Span, error: impl Display) {
+    span.set_status(Status::error(error.to_string()));
 }
 
 fn format_context(context: &Context) -> String {

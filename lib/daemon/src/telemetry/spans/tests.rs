@@ -10,7 +10,7 @@ use std::{
 use tracing_subscriber::layer::SubscriberExt as _;
 
 fn with_tracing<T>(test: impl FnOnce() -> T) -> T {
-    let provider = provider("test", None).unwrap();
+    let provider = provider().build();
     let subscriber = tracing_subscriber::registry().with(layer(&provider, "test"));
     tracing::subscriber::with_default(subscriber, test)
 }
@@ -40,12 +40,6 @@ fn an_invalid_traceparent_is_ignored() {
     });
 }
 
-#[test]
-fn an_error_names_the_wrong_setting() {
-    let error = provider("test", Some("localhost:4317")).unwrap_err().to_string();
-    assert!(error.contains("telemetry.otlp_endpoint"), "{error}");
-}
-
 #[derive(Debug, Clone, Default)]
 struct RecordedSpans(Arc<Mutex<Vec<SpanData>>>);
 
@@ -71,10 +65,11 @@ fn a_trace_with_a_decision_is_complete_even_if_it_was_not_sampled() {
     assert!(!is_sampled(batch));
 
     let recorded = RecordedSpans::default();
-    let provider = builder("test").with_simple_exporter(recorded.clone()).build();
+    let provider = provider().with_simple_exporter(recorded.clone()).build();
     export(&provider, "test", TraceShare::try_from(1.0).unwrap());
     assert!(is_sampled(batch));
-    let mut judge = LateSpan::child("judge", began, batch);
+    let mut judge = LateSpan::child_of_kind("judge", SpanKind::Consumer, began, batch);
+    judge.set_error("full");
     judge.set("records", 3);
     judge.link(other);
     judge.link("nothing");
@@ -82,13 +77,22 @@ fn a_trace_with_a_decision_is_complete_even_if_it_was_not_sampled() {
     tracing::subscriber::with_default(tracing_subscriber::registry().with(layer(&provider, "test")), || {
         let span = tracing::info_span!("propose");
         set_parent(&span, &after);
+        set_error(&span, "refused");
     });
     judge.end_at(began + Duration::from_millis(2));
-    LateSpan::root("batch", began, batch).end_at(began + Duration::from_millis(1));
+    LateSpan::root("batch", SpanKind::Producer, began, batch).end_at(began + Duration::from_millis(1));
 
     let spans = recorded.0.lock().unwrap();
     let [propose, judge, root] = spans.as_slice() else { panic!("{spans:?}") };
     assert_eq!((&*propose.name, &*judge.name, &*root.name), ("propose", "judge", "batch"));
+    assert_eq!(
+        spans.iter().map(|span| (span.span_kind.clone(), span.status.clone())).collect::<Vec<_>>(),
+        [
+            (SpanKind::Internal, Status::error("refused")),
+            (SpanKind::Consumer, Status::error("full")),
+            (SpanKind::Producer, Status::Unset),
+        ]
+    );
     assert!(spans.iter().all(|span| span.span_context.trace_id() == root.span_context.trace_id()));
     assert_eq!(propose.parent_span_id, judge.span_context.span_id());
     assert_eq!(judge.parent_span_id, root.span_context.span_id());

@@ -1,12 +1,14 @@
 //! Links to the pages of traces in a tracing system.
 
+use serde::Deserialize;
 use std::str::FromStr;
 
 /// The placeholder for the trace id.
 const PLACE: &str = "{trace_id}";
 
 /// The URL of a trace's page in Jaeger, Grafana or another tracing system, with the placeholder `{trace_id}`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
 pub struct TraceUrl(String);
 
 impl FromStr for TraceUrl {
@@ -24,10 +26,19 @@ impl FromStr for TraceUrl {
     }
 }
 
+impl TryFrom<String> for TraceUrl {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
 impl TraceUrl {
     /// Returns the URL for a trace, or `None` if `trace_id` is not 32 hexadecimal digits. These need no escaping in
     /// a URL.
-    pub(crate) fn for_trace(&self, trace_id: &str) -> Option<String> {
+    #[must_use]
+    pub fn for_trace(&self, trace_id: &str) -> Option<String> {
         let is_id = trace_id.len() == 32 && trace_id.bytes().all(|byte| byte.is_ascii_hexdigit());
         is_id.then(|| self.0.replace(PLACE, trace_id))
     }
