@@ -1,0 +1,173 @@
+//! Answers what an address and a port are in the cluster.
+
+mod endpoints;
+mod entry;
+mod namespace;
+mod node;
+mod pod;
+mod pods;
+mod service;
+
+pub use endpoints::{Endpoint, EndpointPort, EndpointSlice};
+pub use entry::ObjectName;
+pub(crate) use entry::{Change, Entry, Table};
+pub use namespace::ENFORCE_LABEL;
+pub use node::Node;
+pub use pod::{Pod, Workload};
+pub use service::{Service, ServicePorts, ServiceType};
+
+use namespace::EnforcedNamespace;
+use netguard_core::{net::Prefix, time::Timestamp};
+use pods::Pods;
+use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
+use std::{net::IpAddr, sync::Arc};
+
+/// The kinds of objects in the map.
+const KINDS: [&str; 5] = ["Node", "Pod", "Service", "EndpointSlice", "Namespace"];
+
+/// The nodes, pods and exposed Services of a cluster. It is empty outside of Kubernetes. A clone is a cheap snapshot.
+#[derive(Debug, Clone, Default)]
+pub struct ClusterMap {
+    nodes: Table<Node>,
+    /// The name of the node that sends from each address.
+    node_addresses: RedBlackTreeMapSync<IpAddr, String>,
+    pods: Pods,
+    services: Table<Service>,
+    slices: Table<EndpointSlice>,
+    enforced_namespaces: Table<EnforcedNamespace>,
+    /// The kinds that have been listed.
+    listed: RedBlackTreeSetSync<&'static str>,
+    faults: RedBlackTreeMapSync<&'static str, Fault>,
+}
+
+/// Why a kind of objects is not kept up to date.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Fault {
+    pub since: Timestamp,
+    pub message: String,
+}
+
+impl ClusterMap {
+    /// Whether all objects have been listed once. Until then, a missing object may still exist.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        KINDS.iter().all(|kind| self.listed.contains(kind))
+    }
+
+    /// Returns the oldest reason why the map may be out of date.
+    #[must_use]
+    pub fn fault(&self) -> Option<&Fault> {
+        self.faults.values().min_by_key(|fault| fault.since)
+    }
+
+    pub fn nodes(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.values()
+    }
+
+    /// Returns the name of a node that sends from an address in a network, also through the tunnels of an overlay.
+    #[must_use]
+    pub fn node_within(&self, network: Prefix) -> Option<&str> {
+        let mut within = self.node_addresses.range(network.address()..=network.last_address());
+        within.find(|(address, _)| !self.pods.has(**address)).map(|(_, node)| node.as_str())
+    }
+
+    pub fn pods(&self) -> impl Iterator<Item = &Arc<Pod>> {
+        self.pods.by_name.values()
+    }
+
+    #[must_use]
+    pub fn pod(&self, name: &ObjectName) -> Option<&Arc<Pod>> {
+        self.pods.by_name.get(name)
+    }
+
+    /// Returns the pod that had an address at a time, also if it has ended some minutes ago.
+    #[must_use]
+    pub fn pod_at(&self, address: IpAddr, time: Timestamp) -> Option<&Arc<Pod>> {
+        self.pods.at(address, time)
+    }
+
+    /// Whether a namespace has [`ENFORCE_LABEL`].
+    #[must_use]
+    pub fn is_enforced(&self, namespace: &str) -> bool {
+        self.enforced_namespaces.contains_key(&ObjectName::new("", namespace))
+    }
+
+    /// Returns the Services that can be reached from outside the cluster, by namespace and name.
+    pub fn services(&self) -> impl Iterator<Item = &Service> {
+        self.services.values()
+    }
+
+    /// Returns the endpoints of a Service, exposed or not.
+    pub fn endpoints<'a>(&'a self, service: &'a ObjectName) -> impl Iterator<Item = &'a EndpointSlice> {
+        let from_namespace = self.slices.range(ObjectName::new(&service.namespace, "")..);
+        let of_namespace = from_namespace.take_while(|(name, _)| name.namespace == service.namespace);
+        of_namespace.map(|(_, slice)| slice).filter(|slice| slice.service == service.name)
+    }
+
+    // Each of the following methods returns whether the map has changed.
+
+    pub(crate) fn change_nodes(&mut self, change: Change<Node>, _: Timestamp) -> bool {
+        if !change.apply(&mut self.nodes) {
+            return false;
+        }
+        let addresses = self.nodes.values().flat_map(|node| node.sends_from().map(|it| (it, node.name.clone())));
+        self.node_addresses = addresses.collect();
+        true
+    }
+
+    pub(crate) fn change_pods(&mut self, change: Change<Arc<Pod>>, now: Timestamp) -> bool {
+        self.pods.apply(change, now)
+    }
+
+    pub(crate) fn change_services(&mut self, change: Change<Service>, _: Timestamp) -> bool {
+        change.apply(&mut self.services)
+    }
+
+    pub(crate) fn change_slices(&mut self, change: Change<EndpointSlice>, _: Timestamp) -> bool {
+        change.apply(&mut self.slices)
+    }
+
+    pub(crate) fn change_namespaces(&mut self, change: Change<EnforcedNamespace>, _: Timestamp) -> bool {
+        change.apply(&mut self.enforced_namespaces)
+    }
+
+    pub(crate) fn set_listed(&mut self, kind: &'static str) {
+        self.listed.insert_mut(kind);
+        self.faults.remove_mut(kind);
+    }
+
+    pub(crate) fn set_fault(&mut self, kind: &'static str, message: String, now: Timestamp) {
+        let since = self.faults.get(kind).map_or(now, |fault| fault.since);
+        self.faults.insert_mut(kind, Fault { since, message });
+    }
+}
+
+/// Builds maps from their entries, for tests.
+impl ClusterMap {
+    /// Returns a complete map without objects.
+    #[must_use]
+    pub fn listed() -> Self {
+        Self { listed: KINDS.into_iter().collect(), ..Self::default() }
+    }
+
+    pub fn add_node(&mut self, node: Node) {
+        self.change_nodes(Change::Set(ObjectName::new("", &node.name), node), Timestamp::default());
+    }
+
+    pub fn add_pod(&mut self, pod: Pod, now: Timestamp) {
+        self.change_pods(Change::Set(pod.name.clone(), Arc::new(pod)), now);
+    }
+
+    pub fn remove_pod(&mut self, name: &ObjectName, now: Timestamp) {
+        self.change_pods(Change::Remove(name.clone()), now);
+    }
+
+    pub fn add_service(&mut self, service: Service, slice: EndpointSlice) {
+        Change::Set(service.name.clone(), slice).apply(&mut self.slices);
+        Change::Set(service.name.clone(), service).apply(&mut self.services);
+    }
+
+    pub fn enforce_in(&mut self, namespace: &str) {
+        Change::Set(ObjectName::new("", namespace), EnforcedNamespace).apply(&mut self.enforced_namespaces);
+    }
+}
