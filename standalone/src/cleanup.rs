@@ -2,15 +2,19 @@
 
 use anyhow::Context as _;
 use clap::Subcommand;
-use netguard_cluster::kubernetes::ApiClient;
+use k8s_openapi::api::apps::v1::DaemonSet;
+use kube::{
+    Api,
+    api::{ApiResource, DeleteParams, DynamicObject},
+};
 use netguard_daemon::{drain::Drain, say};
+use netguard_kubernetes::request::answer;
 use std::{
     fs,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Subcommand)]
@@ -48,16 +52,15 @@ impl Cleanup {
 
 /// Has no time limit and repeats no failed request: the Job that runs it does both.
 async fn replace(agents: &[String], cleanup: &str) -> anyhow::Result<()> {
-    let api = ApiClient::in_pod(Path::new(SERVICE_ACCOUNT))?;
-    let path = |name: &str| format!("/apis/apps/v1/namespaces/{}/daemonsets/{name}", api.namespace());
+    let client = kube::Client::try_from(kube::Config::incluster().context("this is not a pod")?)?;
+    let resource = ApiResource::erase::<DaemonSet>(&());
+    let daemon_sets = Api::<DynamicObject>::default_namespaced_with(client, &resource);
     for name in agents {
-        match api.delete(&path(name)).await {
-            Err(error) if !error.is_missing() => return Err(error.into()),
-            _ => say!("{name} is deleted"),
-        }
+        answer(daemon_sets.delete_opt(name, &DeleteParams::default())).await?;
+        say!("{name} is deleted");
     }
     loop {
-        let daemon_set = api.get(&path(cleanup)).await?;
+        let daemon_set = answer(daemon_sets.get(cleanup)).await?.data;
         let number = |field| daemon_set.get("status").and_then(|it| it.get(field)?.as_u64()).unwrap_or(0);
         let (clean, nodes) = (number("numberReady"), number("desiredNumberScheduled"));
         say!("{clean} of {nodes} nodes are clean");

@@ -11,7 +11,7 @@ use crate::{
     sign_in::SignIn,
 };
 use netguard_cluster::{
-    kubernetes::{ApiClient, Reviewer},
+    kubernetes::{Reviewer, client},
     rotation::KeyReceiver,
 };
 use netguard_daemon::{
@@ -141,7 +141,7 @@ impl Components<'_> {
                 access_metrics.count_enrolment(outcome);
             });
         let reviewer = match &self.config.kubernetes {
-            Some(kubernetes) => Some(Reviewer::new(ApiClient::from_config(kubernetes)?, kubernetes)),
+            Some(kubernetes) => Some(Reviewer::new(client(kubernetes)?, kubernetes)),
             None => None,
         };
         Ok(service

@@ -1,10 +1,10 @@
 //! Tests coordinators as pods. A fake API server stores ConfigMaps and reviews tokens; everything else is real.
 //! `make kube-test` tests the same with the real API server of Kubernetes.
 
+mod api_server;
+
 use crate::cluster::TIMEOUT;
-use http_body_util::{BodyExt as _, Full};
-use hyper::{Method, Request, Response, body::Incoming, service::service_fn};
-use hyper_util::rt::TokioIo;
+use api_server::{Objects, api_server};
 use netguard_client::enrolment::enrol_client;
 use netguard_cluster::{
     kubernetes::{self, owner_dir, prepare},
@@ -19,98 +19,8 @@ use netguard_daemon::{
     drain::Drain,
     identity::{EnrolmentCredential, Identity},
 };
-use serde_json::{Value, json};
-use std::{
-    collections::BTreeMap,
-    convert::Infallible,
-    fs,
-    net::SocketAddr,
-    path::Path,
-    sync::{Arc, Mutex},
-};
-use tokio::net::TcpListener;
-use tokio_rustls::TlsAcceptor;
-
-type Objects = Arc<Mutex<BTreeMap<String, Value>>>;
-
-/// Reviews a token of these tests. It has the form `eyJ.NAMESPACE_NAME.PLACE` and contains in plain text what the API
-/// server would report.
-fn review(token: &str) -> Value {
-    let parts: Vec<&str> = token.split('.').collect();
-    let extra = ["node-name", "pod-name"]
-        .map(|place| (format!("authentication.kubernetes.io/{place}"), json!([parts[2]])));
-    json!({
-        "authenticated": parts[1] != "deleted",
-        "audiences": ["netguard"],
-        "user": {
-            "username": format!("system:serviceaccount:{}", parts[1].replace('_', ":")),
-            "extra": BTreeMap::from(extra),
-        },
-    })
-}
-
-async fn answer(objects: Objects, request: Request<Incoming>) -> (u16, Value) {
-    assert_eq!(request.headers()["authorization"], "Bearer account");
-    let (method, path) = (request.method().clone(), request.uri().path().to_owned());
-    let page =
-        request.uri().query().and_then(|query| query.split_once("continue=")).map_or("", |(_, page)| page);
-    let path = path + page;
-    let body = request.into_body().collect().await.unwrap().to_bytes();
-    let body: Value = serde_json::from_slice(&body).unwrap_or_default();
-    let mut objects = objects.lock().unwrap();
-    if path.ends_with("/tokenreviews") {
-        return (201, json!({ "status": review(body["spec"]["token"].as_str().unwrap()) }));
-    }
-    let at = match &body["metadata"]["name"] {
-        Value::String(name) if method == Method::POST => format!("{path}/{name}"),
-        _ => path,
-    };
-    if method == Method::POST {
-        objects.insert(at.clone(), body);
-    } else if let (Method::PATCH, Some(object)) = (method, objects.get_mut(&at)) {
-        object["data"] = body["data"].clone();
-    }
-    objects.get(&at).map_or((404, json!({ "message": "not found" })), |object| (200, object.clone()))
-}
-
-/// Serves `objects`, and writes to `account` the credentials with which a pod reaches this server.
-async fn api_server(objects: Objects, account: &Path) -> SocketAddr {
-    let key = rcgen::KeyPair::generate().unwrap();
-    let certificate =
-        rcgen::CertificateParams::new(vec!["127.0.0.1".to_owned()]).unwrap().self_signed(&key).unwrap();
-    fs::create_dir_all(account).unwrap();
-    for (name, text) in
-        [("ca.crt", certificate.pem().as_str()), ("token", "account"), ("namespace", "system")]
-    {
-        fs::write(account.join(name), text).unwrap();
-    }
-    let tls = rustls::ServerConfig::builder()
-        .with_no_client_auth()
-        .with_single_cert(vec![certificate.der().clone()], key.into())
-        .unwrap();
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    let acceptor = TlsAcceptor::from(Arc::new(tls));
-    tokio::spawn(async move {
-        loop {
-            let (stream, _) = listener.accept().await.unwrap();
-            let Ok(stream) = acceptor.accept(stream).await else { continue };
-            let objects = objects.clone();
-            let service = service_fn(move |request| {
-                let objects = objects.clone();
-                async move {
-                    let (status, body) = answer(objects, request).await;
-                    let body = Full::new(bytes::Bytes::from(body.to_string()));
-                    Ok::<_, Infallible>(Response::builder().status(status).body(body).unwrap())
-                }
-            });
-            tokio::spawn(
-                hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), service),
-            );
-        }
-    });
-    address
-}
+use serde_json::json;
+use std::{fs, net::SocketAddr, path::Path};
 
 /// Returns the configuration of pod `ordinal`, whose volume is `root/ordinal`.
 fn pod(root: &Path, api: SocketAddr, ordinal: u64, server: &str) -> Config {
@@ -162,7 +72,7 @@ async fn the_first_pod_creates_the_cluster_and_other_pods_join_by_their_service_
     assert_eq!((running.node.node_id, running.node.first), (1, true));
     let published = |namespace: &str| {
         let at = format!("/api/v1/namespaces/{namespace}/configmaps/netguard-ca");
-        objects.lock().unwrap().get(&at).and_then(|map| map["data"]["ca.pem"].as_str().map(str::to_owned))
+        objects.get(&at).and_then(|map| map["data"]["ca.pem"].as_str().map(str::to_owned))
     };
     let ca = published("system").unwrap();
     assert_eq!(Identity::load(&owner_dir(&first.data_dir)).unwrap().ca_pem, ca);
@@ -221,7 +131,7 @@ async fn the_first_pod_creates_the_cluster_and_other_pods_join_by_their_service_
     assert_eq!(again.node.node_id, 1);
     drain.start();
     again.finished().await.unwrap();
-    objects.lock().unwrap().clear();
+    objects.delete("/api/v1/namespaces/system/configmaps/netguard-ca");
     let other = Config { data_dir: root.path().join("other"), ..first.clone() };
     let kubernetes = other.kubernetes.as_ref().unwrap();
     kubernetes::prepare(&other.data_dir, &other.advertise, other.listen.peers, kubernetes).await.unwrap();
@@ -241,13 +151,13 @@ mod long {
     async fn only_the_agents_of_a_deleted_node_are_no_longer_expected_until_it_returns() {
         netguard_daemon::crypto::install();
         let (root, objects, drain) = (tempfile::tempdir().unwrap(), Objects::default(), Drain::new());
-        let set_page = |page: &str, node: &str, next: &str| {
-            let list =
-                json!({ "items": [{ "metadata": { "name": node } }], "metadata": { "continue": next } });
-            objects.lock().unwrap().insert(format!("/api/v1/nodes{page}"), list);
+        let add_node = |name: &str| {
+            let node =
+                json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": name, "uid": name } });
+            objects.put(&format!("/api/v1/nodes/{name}"), node);
         };
-        set_page("", "control", "2");
-        set_page("2", "down", "");
+        add_node("control");
+        add_node("down");
         let api = api_server(objects.clone(), &root.path().join("account")).await;
         let config = pod(root.path(), api, 0, "127.0.0.1:1");
         let running = start(&config, &drain).await;
@@ -278,7 +188,7 @@ mod long {
         };
 
         until("the deleted node has left", async || expects(&["down", "machine"]).await).await;
-        set_page("", "deleted", "2");
+        add_node("deleted");
         until("it is back", async || expects(&["deleted", "down", "machine"]).await).await;
     }
 }

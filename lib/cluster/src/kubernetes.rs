@@ -7,18 +7,16 @@
 //!   empty disk it could elect a leader that lacks acknowledged data.
 //! * A pod gets the role that the configuration lists for its service account, and a name that it cannot choose.
 
-mod api;
+mod client;
 mod membership;
-mod nodes;
 mod pod_setup;
 mod review;
 mod siblings;
 
-pub use api::{ApiClient, ApiError};
+pub use client::client;
 pub use membership::{become_member, leave};
-pub use nodes::node_names;
 pub use pod_setup::{keep_ca_published, keep_owner_renewed, prepare};
-pub use review::{PodIdentity, ReviewError, Reviewer};
+pub use review::{PodIdentity, ReviewError, Reviewer, agent_name};
 
 use crate::node::HostPort;
 use netguard_core::identity::Role;

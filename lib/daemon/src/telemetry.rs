@@ -22,7 +22,9 @@ use tracing_subscriber::{
 };
 
 /// Hides most messages of libraries. openraft logs warnings in normal operation ("vote changed").
-const DEFAULT_FILTER: &str = "info,openraft=error,sled=warn,h2=warn,hyper=warn,tower=warn,opentelemetry=warn";
+/// kube logs each failed request, which its caller reports too.
+const DEFAULT_FILTER: &str =
+    "info,openraft=error,kube_client=off,sled=warn,h2=warn,hyper=warn,tower=warn,opentelemetry=warn";
 
 /// Longest wait until the last spans are sent.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);

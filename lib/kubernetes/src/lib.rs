@@ -1,1 +1,3 @@
 //! The map of a Kubernetes cluster.
+
+pub mod request;

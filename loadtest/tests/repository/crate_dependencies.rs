@@ -17,7 +17,10 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("netguard-suspects", &["netguard-core"]),
     ("netguard-judge", &["netguard-core", "netguard-suspects"]),
     ("netguard-ledger", &["netguard-core", "netguard-suspects"]),
-    ("netguard-cluster", &["netguard-core", "netguard-ledger", "netguard-proto", "netguard-daemon"]),
+    (
+        "netguard-cluster",
+        &["netguard-core", "netguard-kubernetes", "netguard-ledger", "netguard-proto", "netguard-daemon"],
+    ),
     ("netguard-ebpf", &["netguard-netlink"]),
     ("netguard-fail2ban", &["netguard-core", "netguard-detect", "netguard-rules"]),
     ("netguard-features", &[]),
@@ -141,7 +144,14 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("netguard-rules", &["netguard-core"]),
     (
         "netguard-admin",
-        &["netguard-access", "netguard-core", "netguard-intel", "netguard-proto", "netguard-client"],
+        &[
+            "netguard-access",
+            "netguard-core",
+            "netguard-intel",
+            "netguard-kubernetes",
+            "netguard-proto",
+            "netguard-client",
+        ],
     ),
     ("netguard-testkit", &[]),
 ];

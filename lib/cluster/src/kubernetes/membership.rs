@@ -1,9 +1,9 @@
 //! Adds a pod's coordinator to the cluster automatically, and removes it when its StatefulSet is scaled down.
 
-use super::{ApiClient, KubernetesConfig, owner_dir, pod_setup::LEFT_MARKER, siblings::stateful_set};
+use super::{KubernetesConfig, owner_dir, pod_setup::LEFT_MARKER, siblings::stateful_set};
 use crate::{
     node::{Advertise, Node},
-    raft::{ClusterView, Consensus},
+    raft::Consensus,
 };
 use anyhow::Context as _;
 use netguard_daemon::{BoxFuture, backoff::Backoff, client, identity::Identity};
@@ -42,7 +42,7 @@ pub fn become_member(
         let cluster = consensus.cluster();
         let mut backoff = Backoff::between(PAUSES.0, PAUSES.1);
         tokio::time::sleep(PAUSES.0).await;
-        while !is_only_voter_at_address(&cluster.borrow(), &node) {
+        while !cluster.borrow().voters.contains(&node.node_id) {
             let request = AddCoordinatorRequest {
                 id: node.node_id,
                 peer_address: node.advertise_peers.to_string(),
@@ -62,14 +62,6 @@ pub fn become_member(
     })
 }
 
-/// Returns whether the node is a voter and the only member with its address. A leader of version 0.1 does not remove
-/// the member with the pod's old node id.
-fn is_only_voter_at_address(view: &ClusterView, node: &Node) -> bool {
-    let own = node.advertise_peers.to_string();
-    let others = view.addresses.iter().filter(|(id, _)| **id != node.node_id);
-    view.voters.contains(&node.node_id) && others.map(|(_, (peers, _))| peers).all(|peers| *peers != own)
-}
-
 /// Removes this pod's coordinator from the cluster before the pod stops, if the StatefulSet was scaled down below it.
 /// Changes nothing at a restart, at an upgrade, or when everything is uninstalled. Returns a description of what was
 /// done.
@@ -85,12 +77,12 @@ pub fn leave<'a>(
         let peers = advertise.peers.as_ref().unwrap_or(&node.advertise_peers);
         let agents = advertise.agents.as_ref().unwrap_or(&node.advertise_agents);
         let ordinal = kubernetes.ordinal(peers).context("advertise.peers is not a pod of the StatefulSet")?;
-        let api = ApiClient::from_config(kubernetes)?;
+        let api = super::client(kubernetes)?;
         let Some(set) = stateful_set(&api, kubernetes).await? else {
             return Ok("the StatefulSet does not exist any more: nothing to do".to_owned());
         };
-        let replicas = set["spec"]["replicas"].as_u64().unwrap_or(1);
-        if ordinal < replicas || replicas == 0 || !set["metadata"]["deletionTimestamp"].is_null() {
+        let replicas = set.replicas;
+        if ordinal < replicas || replicas == 0 || set.is_being_deleted {
             return Ok(format!("coordinator {} remains a member", node.node_id));
         }
         let started = Instant::now();

@@ -1,6 +1,6 @@
 //! Prepares a pod before its coordinator runs: it creates the cluster or joins it, unless it is already a member.
 
-use super::{ApiClient, ApiError, KubernetesConfig, owner_dir, siblings};
+use super::{KubernetesConfig, client, owner_dir, siblings};
 use crate::{
     authority::AuthoritySet,
     key_ring::KeyRing,
@@ -8,17 +8,21 @@ use crate::{
     setup::{self, InitSettings, JoinSettings, SetupError},
 };
 use anyhow::Context as _;
-use http::StatusCode;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::{
+    Api, Client,
+    api::{ObjectMeta, Patch, PatchParams, PostParams},
+};
 use netguard_core::identity::Role;
 use netguard_daemon::{
     BoxFuture,
     backoff::Backoff,
     identity::{EnrolmentCredential, IdentityDir, ca_spki_sha256},
 };
-use serde_json::{Value, json};
+use netguard_kubernetes::request::{ApiError, answer};
 use std::net::SocketAddr;
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs, io,
     path::{Path, PathBuf},
     sync::Arc,
@@ -46,7 +50,7 @@ pub fn prepare<'a>(
     kubernetes: &'a KubernetesConfig,
 ) -> BoxFuture<'a, anyhow::Result<()>> {
     Box::pin(async move {
-        let api = ApiClient::from_config(kubernetes)?;
+        let api = client(kubernetes)?;
         let advertise = advertise.agents.clone().zip(advertise.peers.clone());
         let (agents, peers) = advertise
             .context("the addresses of this pod are missing: set advertise.agents and advertise.peers")?;
@@ -116,7 +120,7 @@ pub fn keep_ca_published(kubernetes: KubernetesConfig, ring: Arc<KeyRing>) -> Bo
             let others = kubernetes.publish_in.iter().map(Some);
             for namespace in others.chain([None]) {
                 let done = async {
-                    let api = ApiClient::from_config(&kubernetes)?;
+                    let api = client(&kubernetes)?;
                     match namespace {
                         Some(namespace) => publish(&api, namespace, &kubernetes.published, &ca).await?,
                         None => anyhow::ensure!(
@@ -248,64 +252,53 @@ fn remove(paths: impl IntoIterator<Item = PathBuf>) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn config_maps(namespace: &str) -> String {
-    format!("/api/v1/namespaces/{namespace}/configmaps")
-}
-
-async fn read_config_map(api: &ApiClient, namespace: &str, name: &str) -> Result<Option<Value>, ApiError> {
-    match api.get(&format!("{}/{name}", config_maps(namespace))).await {
-        Ok(object) => Ok(Some(object)),
-        Err(error) if error.is_missing() => Ok(None),
-        Err(error) => Err(error),
-    }
+fn ca_in(map: ConfigMap) -> Option<String> {
+    map.data?.remove(CA_KEY)
 }
 
 /// Returns the published CA certificate of the cluster that these pods form, if there is one.
-async fn published_ca(api: &ApiClient, kubernetes: &KubernetesConfig) -> Result<Option<String>, ApiError> {
-    let found = read_config_map(api, api.namespace(), &kubernetes.published).await?;
-    Ok(found.and_then(|object| object["data"][CA_KEY].as_str().map(str::to_owned)))
+async fn published_ca(api: &Client, kubernetes: &KubernetesConfig) -> Result<Option<String>, ApiError> {
+    let maps = Api::<ConfigMap>::default_namespaced(api.clone());
+    Ok(answer(maps.get_opt(&kubernetes.published)).await?.and_then(ca_in))
 }
 
 /// Publishes the CA certificate in the coordinators' own namespace, unless there is one. Returns whether the published
 /// one belongs to this cluster.
 async fn publish_in_own_namespace(
-    api: &ApiClient,
+    api: &Client,
     kubernetes: &KubernetesConfig,
     ca: &str,
 ) -> anyhow::Result<bool> {
     match published_ca(api, kubernetes).await? {
         // After a rotation, the others do not know the published one any more.
         Some(known) if known != ca && setup::shares_certificate(&known, ca) => {
-            publish(api, api.namespace(), &kubernetes.published, ca).await?;
+            publish(api, api.default_namespace(), &kubernetes.published, ca).await?;
             Ok(true)
         }
         Some(known) => Ok(known == ca || ca_spki_sha256(&known)? == ca_spki_sha256(ca)?),
         None => {
-            publish(api, api.namespace(), &kubernetes.published, ca).await?;
+            publish(api, api.default_namespace(), &kubernetes.published, ca).await?;
             Ok(true)
         }
     }
 }
 
-async fn publish(api: &ApiClient, namespace: &str, name: &str, ca: &str) -> Result<(), ApiError> {
-    let data = json!({ "data": { CA_KEY: ca } });
-    match read_config_map(api, namespace, name).await? {
-        Some(object) if object["data"][CA_KEY] == *ca => Ok(()),
-        Some(_) => api.merge(&format!("{}/{name}", config_maps(namespace)), &data).await.map(drop),
-        None => {
-            let labels = json!({ "app.kubernetes.io/part-of": "netguard" });
-            let object = json!({
-                "apiVersion": "v1",
-                "kind": "ConfigMap",
-                "metadata": { "name": name, "labels": labels },
-                "data": data["data"],
-            });
-            match api.create(&config_maps(namespace), &object).await {
-                // Another pod has just created it. If that one has another CA, the next check finds out.
-                Err(ApiError::Refused { status: StatusCode::CONFLICT, .. }) | Ok(_) => Ok(()),
-                Err(error) => Err(error),
-            }
-        }
+async fn publish(api: &Client, namespace: &str, name: &str, ca: &str) -> Result<(), ApiError> {
+    let maps = Api::<ConfigMap>::namespaced(api.clone(), namespace);
+    let labels = BTreeMap::from([("app.kubernetes.io/part-of".to_owned(), "netguard".to_owned())]);
+    let map = ConfigMap {
+        metadata: ObjectMeta { name: Some(name.to_owned()), labels: Some(labels), ..ObjectMeta::default() },
+        data: Some(BTreeMap::from([(CA_KEY.to_owned(), ca.to_owned())])),
+        ..ConfigMap::default()
+    };
+    match answer(maps.get_opt(name)).await?.map(ca_in) {
+        Some(Some(known)) if known == ca => Ok(()),
+        Some(_) => answer(maps.patch(name, &PatchParams::default(), &Patch::Merge(&map))).await.map(drop),
+        None => match answer(maps.create(&PostParams::default(), &map)).await {
+            // Another pod has just created it. If that one has another CA, the next check finds out.
+            Err(ApiError::Refused(status)) if status.is_already_exists() => Ok(()),
+            created => created.map(drop),
+        },
     }
 }
 

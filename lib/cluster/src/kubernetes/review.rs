@@ -1,10 +1,12 @@
 //! Identifies pods by the tokens of their service accounts, which the API server reviews.
 
-use super::{ApiClient, ApiError, KubernetesConfig};
+use super::KubernetesConfig;
 use data_encoding::HEXLOWER;
+use k8s_openapi::api::authentication::v1::{TokenReview, TokenReviewSpec, TokenReviewStatus};
+use kube::{Api, Client, api::PostParams};
 use netguard_core::identity::{Role, is_name};
 use netguard_daemon::BoxFuture;
-use serde_json::{Value, json};
+use netguard_kubernetes::request::{ApiError, answer};
 use sha2::{Digest as _, Sha256};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -16,7 +18,7 @@ const MAX_TOKEN_BYTES: usize = 8 << 10;
 /// Has the API server review tokens.
 #[derive(Debug, Clone)]
 pub struct Reviewer {
-    api: ApiClient,
+    reviews: Api<TokenReview>,
     audience: String,
     accounts: Arc<BTreeMap<String, Role>>,
 }
@@ -48,8 +50,12 @@ pub enum ReviewError {
 
 impl Reviewer {
     #[must_use]
-    pub fn new(api: ApiClient, config: &KubernetesConfig) -> Self {
-        Self { api, audience: config.audience.clone(), accounts: Arc::new(config.accounts.clone()) }
+    pub fn new(api: Client, config: &KubernetesConfig) -> Self {
+        Self {
+            reviews: Api::all(api),
+            audience: config.audience.clone(),
+            accounts: Arc::new(config.accounts.clone()),
+        }
     }
 
     /// Returns whether `text` looks like a service account's token: three parts of base64url, the first an object (RFC
@@ -70,39 +76,42 @@ impl Reviewer {
     /// Errors: see [`ReviewError`].
     pub fn review<'a>(&'a self, token: &'a str) -> BoxFuture<'a, Result<PodIdentity, ReviewError>> {
         Box::pin(async move {
-            let request = json!({
-                "apiVersion": "authentication.k8s.io/v1",
-                "kind": "TokenReview",
-                "spec": { "token": token, "audiences": [self.audience] },
-            });
-            let answer = self.api.create("/apis/authentication.k8s.io/v1/tokenreviews", &request).await?;
-            self.parse_review(&answer["status"])
+            let spec = TokenReviewSpec {
+                token: Some(token.to_owned()),
+                audiences: Some(vec![self.audience.clone()]),
+            };
+            let request = TokenReview { spec, ..TokenReview::default() };
+            let review = answer(self.reviews.create(&PostParams::default(), &request)).await?;
+            self.parse_review(review.status.unwrap_or_default())
         })
     }
 
-    pub(super) fn parse_review(&self, status: &Value) -> Result<PodIdentity, ReviewError> {
+    pub(super) fn parse_review(&self, status: TokenReviewStatus) -> Result<PodIdentity, ReviewError> {
         // A server that does not support audiences omits them. Its answer then only says that the token is valid for
         // the API server itself.
-        let for_us = status["audiences"]
-            .as_array()
-            .is_some_and(|audiences| audiences.iter().any(|audience| *audience == *self.audience));
-        if status["authenticated"] != true || !for_us {
-            let why = status["error"].as_str().unwrap_or("it is for another audience, or has expired");
+        let for_us = status.audiences.is_some_and(|audiences| audiences.contains(&self.audience));
+        if status.authenticated != Some(true) || !for_us {
+            let why = status.error.as_deref().unwrap_or("it is for another audience, or has expired");
             return Err(ReviewError::NotAuthenticated(why.to_owned()));
         }
-        let user = status["user"]["username"].as_str().unwrap_or_default();
-        let account = user.strip_prefix("system:serviceaccount:").unwrap_or_default().replacen(':', "/", 1);
-        let role = *self.accounts.get(&account).ok_or_else(|| ReviewError::NoRole(user.to_owned()))?;
+        let user = status.user.unwrap_or_default();
+        let username = user.username.unwrap_or_default();
+        let account =
+            username.strip_prefix("system:serviceaccount:").unwrap_or_default().replacen(':', "/", 1);
+        let role = *self.accounts.get(&account).ok_or(ReviewError::NoRole(username))?;
         let field = if matches!(role, Role::Sensor | Role::Responder) { "node-name" } else { "pod-name" };
-        let extra = &status["user"]["extra"][format!("authentication.kubernetes.io/{field}")];
-        let name = extra[0].as_str().filter(|name| !name.is_empty()).ok_or(ReviewError::NoLocation)?;
+        let extra = user.extra.unwrap_or_default();
+        let names = extra.get(&format!("authentication.kubernetes.io/{field}"));
+        let name = names.and_then(|names| names.first()).filter(|name| !name.is_empty());
+        let name = name.ok_or(ReviewError::NoLocation)?;
         Ok(PodIdentity { role, name: agent_name(name) })
     }
 }
 
 /// Returns the name unchanged if it is a valid name in NetGuard. Otherwise returns its beginning and a digest of all of
 /// it: a node's name may have 253 characters.
-pub(super) fn agent_name(name: &str) -> String {
+#[must_use]
+pub fn agent_name(name: &str) -> String {
     if is_name(name) {
         return name.to_owned();
     }

@@ -2,9 +2,14 @@
 //!
 //! A pod without a cluster reports this on its peers' port. A coordinator waits there for a TLS handshake instead.
 
-use super::{ApiClient, ApiError, KubernetesConfig};
+use super::KubernetesConfig;
 use crate::node::HostPort;
-use serde_json::Value;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use kube::{
+    Api, Client,
+    api::{ApiResource, DynamicObject},
+};
+use netguard_kubernetes::request::{ApiError, answer};
 use std::{convert::Infallible, net::SocketAddr, time::Duration};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -45,13 +50,13 @@ pub(super) async fn report_no_cluster(listen: SocketAddr) -> Infallible {
 ///
 /// Errors: another pod belongs to a cluster, or may belong to one and cannot be reached yet.
 pub(super) async fn check_no_cluster(
-    api: &ApiClient,
+    api: &Client,
     kubernetes: &KubernetesConfig,
     own: &HostPort,
     waited: Duration,
 ) -> anyhow::Result<()> {
     let set = stateful_set(api, kubernetes).await?;
-    let replicas = set.map_or(1, |set| set["spec"]["replicas"].as_u64().unwrap_or(1));
+    let replicas = set.map_or(1, |set| set.replicas);
     for address in (1..replicas).filter_map(|ordinal| kubernetes.sibling(own, ordinal)) {
         match probe(&address).await {
             Sibling::NoCluster => {}
@@ -83,18 +88,25 @@ async fn probe(address: &str) -> Sibling {
     }
 }
 
-/// Returns the coordinators' StatefulSet, if it exists.
+/// The number of pods that the coordinators' StatefulSet should have.
+pub(super) struct Scale {
+    pub(super) replicas: u64,
+    pub(super) is_being_deleted: bool,
+}
+
+/// Returns the scale of the coordinators' StatefulSet, if that exists.
 pub(super) async fn stateful_set(
-    api: &ApiClient,
+    api: &Client,
     kubernetes: &KubernetesConfig,
-) -> Result<Option<Value>, ApiError> {
-    let path =
-        format!("/apis/apps/v1/namespaces/{}/statefulsets/{}", api.namespace(), kubernetes.stateful_set);
-    match api.get(&path).await {
-        Ok(set) => Ok(Some(set)),
-        Err(error) if error.is_missing() => Ok(None),
-        Err(error) => Err(error),
-    }
+) -> Result<Option<Scale>, ApiError> {
+    // The code that parses a whole StatefulSet is large, and two fields are needed.
+    let resource = ApiResource::erase::<StatefulSet>(&());
+    let sets = Api::<DynamicObject>::default_namespaced_with(api.clone(), &resource);
+    let set = answer(sets.get_opt(&kubernetes.stateful_set)).await?;
+    Ok(set.map(|set| Scale {
+        replicas: set.data["spec"]["replicas"].as_u64().unwrap_or(1),
+        is_being_deleted: set.metadata.deletion_timestamp.is_some(),
+    }))
 }
 
 #[cfg(test)]

@@ -15,10 +15,12 @@ fn settings() -> KubernetesConfig {
     netguard_daemon::config::parse(Path::new("c.yaml"), SETTINGS).unwrap()
 }
 
-fn reviewer() -> Reviewer {
-    let account = tempfile::tempdir().unwrap();
-    std::fs::write(account.path().join("namespace"), "netguard-system\n").unwrap();
-    Reviewer::new(ApiClient::at("127.0.0.1".into(), 1, account.path()).unwrap(), &settings())
+fn parse_review(status: &Value) -> Result<PodIdentity, ReviewError> {
+    netguard_daemon::crypto::install();
+    let mut unused = kube::Config::new("https://127.0.0.1:1".parse().unwrap());
+    unused.root_cert = Some(Vec::new());
+    let reviewer = Reviewer::new(unused.try_into().unwrap(), &settings());
+    reviewer.parse_review(serde_json::from_value(status.clone()).unwrap())
 }
 
 /// Returns what the API server answers for a pod's token.
@@ -36,18 +38,18 @@ fn answer(account: &str) -> Value {
     })
 }
 
-#[test]
-fn an_agent_is_named_after_its_node_and_an_admin_after_its_pod() {
-    let reviewed = |account| reviewer().parse_review(&answer(account)).unwrap();
+#[tokio::test]
+async fn an_agent_is_named_after_its_node_and_an_admin_after_its_pod() {
+    let reviewed = |account| parse_review(&answer(account)).unwrap();
     let sensor = PodIdentity { role: Role::Sensor, name: "worker-3".into() };
     assert_eq!(reviewed("netguard-agents:netguard-sensor"), sensor);
     let admin = PodIdentity { role: Role::AdminViewer, name: "netguard-test".into() };
     assert_eq!(reviewed("netguard-system:netguard-test"), admin);
 }
 
-#[test]
-fn tokens_of_unlisted_accounts_or_for_other_audiences_are_refused() {
-    let refused = |answer: &Value| reviewer().parse_review(answer).unwrap_err();
+#[tokio::test]
+async fn tokens_of_unlisted_accounts_or_for_other_audiences_are_refused() {
+    let refused = |answer: &Value| parse_review(answer).unwrap_err();
     assert!(matches!(refused(&answer("default:default")), ReviewError::NoRole(_)));
     assert!(matches!(refused(&answer("netguard-agents:netguard-sensor:x")), ReviewError::NoRole(_)));
     let mut person = answer("");
@@ -66,7 +68,7 @@ fn tokens_of_unlisted_accounts_or_for_other_audiences_are_refused() {
     let mut nowhere = answer("netguard-agents:netguard-sensor");
     nowhere["user"]["extra"] = Value::Null;
     assert!(matches!(refused(&nowhere), ReviewError::NoLocation), "the pod could choose its name itself");
-    assert!(matches!(refused(&Value::Null), ReviewError::NotAuthenticated(_)));
+    assert!(matches!(refused(&json!({})), ReviewError::NotAuthenticated(_)));
 }
 
 #[test]
