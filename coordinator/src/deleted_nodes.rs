@@ -3,49 +3,37 @@
 //! Invariant: a host that is connected, that is still a node, or that never was one, does not count as deleted.
 
 use crate::enforcement::agents::Agents;
-use netguard_cluster::{
-    kubernetes::{ApiClient, node_names},
-    raft::Consensus,
-};
+use netguard_cluster::{kubernetes::agent_name, raft::Consensus};
 use netguard_core::{identity::Role, trace::TraceParent};
+use netguard_kubernetes::ClusterMap;
 use netguard_ledger::{Actor, Agent, Command, Ledger, RequestId};
 use std::{collections::BTreeSet, time::Duration};
-use tokio::time::sleep;
+use tokio::{sync::watch, time::sleep};
 
-/// The time between two lists of a small cluster, and what each node adds to it: 5,000 are listed every two minutes.
-const INTERVAL: Duration = Duration::from_secs(10);
-const INTERVAL_PER_NODE: Duration = Duration::from_millis(20);
-const AFTER_FAILURE: Duration = Duration::from_secs(60);
+/// The time between two comparisons of the ledger with the map.
+const INTERVAL: Duration = Duration::from_secs(5);
 
 /// Runs in every coordinator, since a new leader has to know which hosts were nodes.
-pub(crate) async fn follow(api: ApiClient, consensus: Consensus, agents: Agents) {
+pub(crate) async fn follow(map: watch::Receiver<ClusterMap>, consensus: Consensus, agents: Agents) {
     let mut seen = BTreeSet::new();
     loop {
-        // Every node whose agent is in this ledger was created before the list.
+        // The pause lets the map get every node whose agent is in this ledger.
         let ledger = consensus.ledger();
-        let pause = match node_names(&api).await {
-            Ok(nodes) => {
-                let of_nodes = ledger.agents().filter(|agent| {
-                    Agent::NODE_ROLES.contains(&agent.role)
-                        && (nodes.contains(&agent.id)
-                            || seen.contains(&agent.id)
-                            || joined_as_pod(&ledger, agent))
-                });
-                seen = of_nodes.map(|agent| agent.id.clone()).collect();
-                let is_leader = consensus.cluster().borrow().leader == Some(consensus.node_id());
-                if is_leader {
-                    record(&consensus, &agents, &seen, &nodes).await;
-                }
-                INTERVAL + INTERVAL_PER_NODE * u32::try_from(nodes.len()).unwrap_or_default()
-            }
-            Err(error) => {
-                tracing::warn!(
-                    "the nodes cannot be listed, so deleted ones are reported as missing: {error:#}"
-                );
-                AFTER_FAILURE
-            }
-        };
-        sleep(pause).await;
+        sleep(INTERVAL).await;
+        let map = map.borrow().clone();
+        if !map.is_complete() || map.fault().is_some() {
+            continue;
+        }
+        let nodes: BTreeSet<String> = map.nodes().map(|node| agent_name(&node.name)).collect();
+        let of_nodes = ledger.agents().filter(|agent| {
+            Agent::NODE_ROLES.contains(&agent.role)
+                && (nodes.contains(&agent.id) || seen.contains(&agent.id) || joined_as_pod(&ledger, agent))
+        });
+        seen = of_nodes.map(|agent| agent.id.clone()).collect();
+        let is_leader = consensus.cluster().borrow().leader == Some(consensus.node_id());
+        if is_leader {
+            record(&consensus, &agents, &seen, &nodes).await;
+        }
     }
 }
 

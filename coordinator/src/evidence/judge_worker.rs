@@ -41,6 +41,7 @@ use netguard_judge::{
     self as judge, CopyPage, CopyRequest, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview,
     PreviewedDecision,
 };
+use netguard_kubernetes::ClusterMap;
 use netguard_proto::{peer::ExplainSubjectResponse, v1};
 use proposals::ProposalQueue;
 use std::{sync::Arc, time::Duration};
@@ -131,7 +132,7 @@ impl JudgeHandle {
     pub(crate) fn start(
         consensus: Consensus,
         max_bytes: usize,
-        (sensor_count, feeds): (SensorCount, FeedSets),
+        (sensor_count, feeds, cluster_map): (SensorCount, FeedSets, watch::Receiver<ClusterMap>),
         archive: Archive,
         events: EventHub,
         metrics: PipelineMetrics,
@@ -163,7 +164,7 @@ impl JudgeHandle {
         let rules = handle.rules.subscribe();
         let worker = worker::JudgeThread::new(
             (consensus, sensor_count, rules),
-            handle.feeds.watch(),
+            (handle.feeds.watch(), cluster_map),
             max_bytes,
             proposals,
             events,

@@ -3,6 +3,7 @@
 //! Invariant: the map has only addresses, names and owners, and keeps them while the API server does not answer.
 
 mod map;
+pub mod request;
 mod watch;
 
 pub use map::{

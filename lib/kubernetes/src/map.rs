@@ -110,7 +110,8 @@ impl ClusterMap {
         if !change.apply(&mut self.nodes) {
             return false;
         }
-        let addresses = self.nodes.values().flat_map(|node| node.sends_from().map(|it| (it, node.name.clone())));
+        let addresses =
+            self.nodes.values().flat_map(|node| node.sends_from().map(|it| (it, node.name.clone())));
         self.node_addresses = addresses.collect();
         true
     }
@@ -171,3 +172,6 @@ impl ClusterMap {
         Change::Set(ObjectName::new("", namespace), EnforcedNamespace).apply(&mut self.enforced_namespaces);
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -55,7 +55,9 @@ impl Watches {
                 match event {
                     Ok(event) => self.apply(event, &mut list, apply),
                     // A watch that works again sends nothing until a change, so only a new list shows the end of a fault.
-                    Err(watcher::Error::InitialListFailed(error) | watcher::Error::WatchStartFailed(error)) => {
+                    Err(
+                        watcher::Error::InitialListFailed(error) | watcher::Error::WatchStartFailed(error),
+                    ) => {
                         let message = format!("{} cannot be read: {error}", Object::URL_PATH_SEGMENT);
                         self.map.send_modify(|map| map.set_fault(Object::KIND, message, (self.now)()));
                         break;
@@ -98,7 +100,8 @@ impl Watches {
                 self.map.send_if_modified(|map| apply(map, change, now));
             }
             Event::Delete(object) => {
-                self.map.send_if_modified(|map| apply(map, Change::Remove(ObjectName::of(object.meta())), now));
+                self.map
+                    .send_if_modified(|map| apply(map, Change::Remove(ObjectName::of(object.meta())), now));
             }
         }
     }

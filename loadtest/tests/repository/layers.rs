@@ -20,7 +20,7 @@ const COORDINATOR: Layers = &[
     &["conditions"],
     &["access"],
     &["feeds"],
-    &["content", "coordinator_metrics", "geoip", "memory", "samples", "capture"],
+    &["cluster_map", "content", "coordinator_metrics", "geoip", "memory", "samples", "capture"],
     &["enforcement", "past"],
     &["events"],
     &["redaction"],

@@ -47,7 +47,7 @@ impl Entry for EndpointSlice {
         Some(Self {
             service: label(&slice.metadata, "kubernetes.io/service-name")?.to_owned(),
             ports: slice.ports.into_iter().flatten().filter_map(to_port).collect(),
-            endpoints: slice.endpoints.into_iter().flatten().filter_map(to_endpoint).collect(),
+            endpoints: slice.endpoints.into_iter().filter_map(to_endpoint).collect(),
         })
     }
 }
