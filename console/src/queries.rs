@@ -149,11 +149,8 @@ impl Visitor {
     }
 
     /// Returns a page of the audit trail, and the number of entries that match from there on, if the cluster has searched.
-    pub(crate) async fn audit(
-        &self,
-        request: ListAuditRequest,
-    ) -> Result<(Vec<AuditEntry>, Option<u64>), Problem> {
+    pub(crate) async fn audit(&self, request: ListAuditRequest) -> Result<(Vec<AuditEntry>, u64), Problem> {
         let page = self.cluster().list_audit(request).await?.into_inner();
-        Ok((page.entries.into_iter().map(AuditEntry::from).collect(), page.matches))
+        Ok((page.entries.into_iter().map(AuditEntry::from).collect(), page.matches.unwrap_or_default()))
     }
 }

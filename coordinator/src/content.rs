@@ -111,9 +111,9 @@ impl ContentHub {
 
     /// Returns the content that a sensor has to use, or `None` while this coordinator has no ledger yet.
     #[must_use]
-    pub fn wanted_by(&self, sensor: &str, reads_models: bool) -> Option<v1::WantedContents> {
+    pub fn wanted_by(&self, sensor: &str) -> Option<v1::WantedContents> {
         let ledger = self.shared.consensus.ledger();
-        let models = ledger.model_contents().filter(|_| reads_models);
+        let models = ledger.model_contents();
         (!ledger.id().is_empty()).then(|| v1::WantedContents {
             ledger_id: ledger.id().to_owned(),
             changes: ledger.content_changes(),
@@ -122,10 +122,10 @@ impl ContentHub {
     }
 
     /// Returns the instructions for a sensor's stream.
-    pub(crate) fn announcer(&self, sensor: Arc<str>, reads_models: bool) -> Announcer {
+    pub(crate) fn announcer(&self, sensor: Arc<str>) -> Announcer {
         let hub = self.clone();
         let assign = move || {
-            let wanted = hub.wanted_by(&sensor, reads_models)?;
+            let wanted = hub.wanted_by(&sensor)?;
             let ledger = hub.shared.consensus.ledger();
             let is_canary =
                 ledger.contents().flat_map(|item| &item.canaries).any(|canary| **canary == *sensor);

@@ -21,7 +21,7 @@ pub struct Unsendable(pub String);
 #[derive(Debug)]
 pub struct RelayEvent {
     received: v1::Event,
-    /// Missing if the coordinator is older than NetGuard 0.3.0.
+    /// Missing while the relay does not know it.
     installation: Option<Arc<str>>,
     /// Parsed for the first format that needs it; `None` if that fails.
     record: OnceLock<Option<EventRecord>>,

@@ -41,7 +41,7 @@ impl Installation {
         }
     }
 
-    /// Returns the id. It is empty while the coordinators are older than NetGuard 0.3.0.
+    /// Returns the id. It is empty until a coordinator has named it.
     pub(crate) fn get(&self) -> String {
         self.id.borrow().clone()
     }

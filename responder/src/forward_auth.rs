@@ -189,12 +189,6 @@ impl ForwardAuth {
         self.read().len()
     }
 
-    /// Returns the memory that the entries use, in bytes.
-    #[must_use]
-    pub fn bytes(&self) -> usize {
-        self.read().memory_bytes()
-    }
-
     /// Decides whether a request of this client passes.
     #[must_use]
     pub fn decide(&self, client: IpAddr, now: Timestamp) -> Answer {

@@ -13,12 +13,12 @@ use crate::{
     output::{Output, View, limit_or_all},
 };
 use netguard_client::progress::Progress;
-use netguard_core::{decision::Ports, kind::Category};
+use netguard_core::decision::Ports;
 use netguard_proto::{
     json::{Blocklist, WriteResult, format_prefix},
     v1::{
-        BlockRequest, Decision, ForgetRequest, ListDecisionsRequest, ListDecisionsResponse, Origin,
-        Selection, UnblockRequest, Verb, WriteResponse, preview_request::Change,
+        BlockRequest, ForgetRequest, ListDecisionsRequest, Origin, Selection, UnblockRequest, Verb,
+        WriteResponse, preview_request::Change,
     },
 };
 use serde::Serialize;
@@ -146,9 +146,6 @@ async fn first_request(args: BlocklistArgs, cluster: &mut Cluster) -> Result<Lis
         overlapping,
         verb: verb.into(),
         origin: origin(args.origin).into(),
-        // Older coordinators know these two only outside the selection.
-        without_simulated: only.simulated == Some(false),
-        kind: only.kind.clone(),
         search: args.search,
         sensor: args.sensor,
         linearizable: args.linearizable,
@@ -195,8 +192,6 @@ impl View for DecisionCount {
 }
 
 /// Shows the decisions that match, or their number.
-///
-/// Errors: the coordinator is too old to select or count them.
 pub(super) async fn list(
     args: BlocklistArgs,
     cluster: &mut Cluster,
@@ -206,7 +201,7 @@ pub(super) async fn list(
     let request = first_request(args, cluster).await?;
     let list = fetch(request, if is_count { 1 } else { limit }, cluster).await?;
     if is_count {
-        output.show(&DecisionCount { count: list.total.ok_or_else(|| too_old("count decisions"))? })?;
+        output.show(&DecisionCount { count: list.total.unwrap_or_default() })?;
     } else if is_past {
         output.show(&PastDecisions(&list))?;
     } else {
@@ -225,37 +220,6 @@ pub(super) async fn list(
         output.remark_cut(&format!("these are the newest {limit}{total} decisions; --limit 0 shows all"));
     }
     Ok(())
-}
-
-/// Returns the error for a coordinator that ignores what it does not know.
-fn too_old(what: &str) -> Failure {
-    Failure::Refused(format!("the coordinator is too old to {what}: upgrade it"))
-}
-
-/// Errors: the page shows that the coordinator has ignored a part of the request.
-fn check_understood(request: &ListDecisionsRequest, page: &ListDecisionsResponse) -> Result<(), Failure> {
-    if request.period.is_some() {
-        return page.period.as_ref().map(|_| ()).ok_or_else(|| too_old("list the decisions of the past"));
-    }
-    let is_searched = !(request.search.is_empty() && request.kind.is_empty() && request.sensor.is_empty());
-    let is_ignored = |only: &Selection| page.decisions.iter().any(|decision| is_outside(only, decision));
-    if (is_searched && request.with_total && page.total.is_none())
-        || request.only.as_ref().is_some_and(is_ignored)
-    {
-        return Err(too_old("search or select decisions"));
-    }
-    Ok(())
-}
-
-/// Returns whether a decision certainly does not belong to a selection.
-fn is_outside(only: &Selection, decision: &Decision) -> bool {
-    let has_host = only.host == "local" || decision.sensors.contains(&only.host);
-    ((!only.country.is_empty() || only.asn != 0) && decision.location.is_none())
-        || (!only.service.is_empty() && decision.service.is_empty())
-        || (!only.host.is_empty() && !has_host)
-        || (only.simulated == Some(true) && !decision.simulated)
-        || Category::from_name(&only.category)
-            .is_some_and(|it| it != Category::of_kinds(decision.kinds.as_slice()))
 }
 
 pub(super) fn origin(name: Option<OriginName>) -> Origin {
@@ -285,7 +249,6 @@ pub(super) async fn fetch(
         let page = cluster
             .call(Retry::Safe, async |mut client| client.list_decisions(request.clone()).await)
             .await?;
-        check_understood(&request, &page)?;
         // A period such as the last week would move from page to page.
         request.period = request.period.and(page.period);
         let next_page = page.next_page.clone();

@@ -69,7 +69,7 @@ fn add_refusal(imported: &mut ImportResult, line: u32, entry: &str, why: &str) {
     }
 }
 
-/// Describes when the decisions end. Empty if there are none, or if an older coordinator does not send it.
+/// Describes when the decisions end. Empty if there are none.
 fn describe_ends(imported: &ImportResult) -> String {
     let (first, last) = (moment::format_utc(imported.first_end_us), moment::format_utc(imported.last_end_us));
     let mut text = match (first, last) {

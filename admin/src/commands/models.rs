@@ -91,7 +91,6 @@ impl View for Models {
                 format!("{alerts_today} of at most {daily_limit}; {suppressed_today} more were only counted"),
             ),
             ("drift", self.drift.as_ref().map(ModelDrift::sentence).unwrap_or_default()),
-            ("too old for models", self.sensors_without_models.join(", ")),
         ]);
         if self.versions.is_empty() {
             return state;

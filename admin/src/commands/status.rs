@@ -189,8 +189,15 @@ mod tests {
             hosts: 1,
             named: vec!["web-1".into()],
         };
+        let state = |by_log| if by_log { v1::ServiceState::Protected } else { v1::ServiceState::Unprotected };
         let service = |name: &str, by_log, by_packets, hosts| v1::HostService {
-            status: Some(v1::ServiceStatus { name: name.into(), by_log, by_packets, ..Default::default() }),
+            status: Some(v1::ServiceStatus {
+                name: name.into(),
+                by_log,
+                by_packets,
+                state: state(by_log).into(),
+                ..Default::default()
+            }),
             hosts,
             named: Vec::new(),
         };

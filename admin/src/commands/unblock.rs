@@ -91,27 +91,21 @@ impl Lifted {
         Ok(())
     }
 
-    /// Lifts decisions with one request, or one after the other if the coordinator is too old for that. Those that
-    /// have ended are skipped.
+    /// Lifts decisions with one request. Those that have ended are skipped.
     async fn lift(&mut self, ids: &[String], reason: &str, cluster: &mut Cluster) -> Result<(), Failure> {
-        let request = |id: &String, also: &[String]| UnblockRequest {
-            what: id.clone(),
-            also: also.to_vec(),
+        let Some((first, others)) = ids.split_first() else { return Ok(()) };
+        let request = UnblockRequest {
+            what: first.clone(),
+            also: others.to_vec(),
             reason: reason.to_owned(),
             ..UnblockRequest::default()
         };
-        let Some((first, others)) = ids.split_first() else { return Ok(()) };
-        let written = decisions::lift(request(first, others), cluster).await?;
-        let is_complete = written.total.is_some();
-        self.add(written);
-        for id in others.iter().filter(|_| !is_complete) {
-            self.add(decisions::lift(request(id, &[]), cluster).await?);
-        }
+        self.add(decisions::lift(request, cluster).await?);
         Ok(())
     }
 
     fn add(&mut self, written: WriteResponse) {
-        self.count += written.total.unwrap_or(written.decisions.len() as u64);
+        self.count += written.total.unwrap_or_default();
         let written = WriteResult::lifting(written);
         self.result.revision = self.result.revision.max(written.revision);
         self.result.log_index = self.result.log_index.max(written.log_index);

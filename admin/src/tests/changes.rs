@@ -128,23 +128,18 @@ async fn selected_decisions_are_shown_first_and_lifted_together_with_yes() {
     assert_eq!(err, "nothing was lifted yet: add --yes to lift these 2500 decisions\n");
     let (code, text, _) =
         run(&[&fake.address], &["unblock", "--origin", "admin", "--yes", "--reason", "mistake"]).await;
-    assert_eq!((code, text.lines().next()), (0, Some("2499 decisions lifted")), "one had already ended");
+    assert_eq!(
+        (code, text.lines().next()),
+        (0, Some("2000 decisions lifted")),
+        "one batch had already ended"
+    );
     let requests = fake.unblocks();
     assert_eq!(
         (requests.len(), requests[0].what.as_str(), requests[0].reason.as_str()),
-        (2_500, "000102030405060708090a0b0c0d0e0f", "mistake")
+        (5, "000102030405060708090a0b0c0d0e0f", "mistake")
     );
     let (code, _, err) = run(&[&fake.address], &["unblock", "--since", "1h", "--yes"]).await;
     assert_eq!((code, err.as_str()), (0, "no decision matches, so there is nothing to lift\n"));
-}
-
-#[tokio::test]
-async fn thousands_of_decisions_are_lifted_with_a_few_requests() {
-    let fake = FakeCoordinator::start().await;
-    fake.lift_together();
-    let (code, text, _) = run(&[&fake.address], &["unblock", "--origin", "admin", "--yes"]).await;
-    assert_eq!((code, text.lines().next()), (0, Some("2500 decisions lifted")));
-    assert_eq!(fake.unblocks().len(), 5);
 }
 
 #[tokio::test]
@@ -231,7 +226,7 @@ async fn a_pack_is_sent_as_a_bundle_and_shown_with_the_sensors_that_cannot_use_i
     assert_eq!(bundle.files().collect::<Vec<_>>(), [("shop.yaml", &b"patterns: []"[..])]);
 
     let (_, shown, _) = run(&[&fake.address], &["content", "show", "shop"]).await;
-    for expected in ["web-2", "upgrade it", "canary", "1840", "off: shop.yaml:3: unknown field"] {
+    for expected in ["web-2", "canary", "1840", "off: shop.yaml:3: unknown field"] {
         assert!(shown.contains(expected), "{expected} is missing: {shown}");
     }
     assert!(!shown.contains('\u{1b}'), "{shown:?}");

@@ -419,7 +419,7 @@ pub(super) fn contents() -> ListContentsResponse {
     };
     let sensors = vec![
         SensorContent { sensor: "web-1".into(), used: Some(used), reads_content: true },
-        SensorContent { sensor: "web-2".into(), used: None, reads_content: false },
+        SensorContent { sensor: "web-2".into(), used: None, reads_content: true },
     ];
     let active = ContentVersion {
         version: 1,

@@ -104,14 +104,6 @@ impl FakeCoordinator {
         self.server.add_metadata("date", "Tue, 14 Nov 2023 18:13:20 GMT");
     }
 
-    /// From now on, it lifts all decisions that a request names. Older coordinators lift only the first.
-    pub(super) fn lift_together(&self) {
-        self.server.answer("Unblock", |request: UnblockRequest| {
-            let decisions = vec![answers::decision(); 1 + request.also.len()];
-            Ok(WriteResponse { total: Some(decisions.len() as u64), decisions, ..WriteResponse::default() })
-        });
-    }
-
     pub(super) fn answer_unavailable(&self) {
         for call in ["GetStatus", "Block", "CreateToken", "AddBouncer"] {
             self.server.answer(call, |()| Err::<(), _>(GrpcStatus::unavailable("no leader")));

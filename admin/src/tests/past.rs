@@ -50,10 +50,6 @@ async fn a_week_is_reported_as_text_markdown_and_json() {
 #[tokio::test]
 async fn past_decisions_are_listed_from_all_pages_of_one_period() {
     let fake = FakeCoordinator::start().await;
-    for line in [["blocklist", "--since", "7d"], ["blocklist", "--country", "NL"]] {
-        let (code, _, err) = run(&[&fake.address], &line).await;
-        assert_eq!((code, err.contains("too old")), (1, true), "{err}");
-    }
     let period = Some(Period { since: AT, until: AT + 9, seconds: 0 });
     fake.server.answer("ListDecisions", move |request: ListDecisionsRequest| {
         let is_first = request.page.is_empty();

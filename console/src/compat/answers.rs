@@ -202,7 +202,7 @@ pub(super) fn history(context: Context, _: Fields) -> Answering {
 pub(super) fn stats(context: Context, _: Fields) -> Answering {
     Box::pin(async move {
         let mut stats = run(context.clone(), "get_status", &[]).await?;
-        // Older coordinators have no reports.
+        // A report can fail by itself, and the status is still of use.
         stats["last_day"] = run(context.clone(), "get_report", &[]).await.unwrap_or_default();
         respond(&context, &stats)
     })

@@ -169,10 +169,6 @@ pub(super) async fn list(context: Context, query: DecisionList) -> Result<Page<B
         ..ListDecisionsRequest::default()
     };
     let page = context.cluster().list_decisions(request).await?.into_inner();
-    if is_past && page.period.is_none() {
-        let why = "the coordinator is too old to list the decisions of the past: upgrade it";
-        return Err(Failure::new(StatusCode::BAD_GATEWAY, why));
-    }
     Ok(Page { next: non_empty(page.next_page.clone()), list: page.into() })
 }
 

@@ -118,15 +118,13 @@ mod tests {
         });
         fake.answer("ListDecisions", |request: v1::ListDecisionsRequest| {
             assert_eq!((request.order(), request.ascending), (v1::DecisionOrder::Packets, false));
-            // This coordinator acts as an older one for dates.
-            let period = request.period.filter(|period| period.seconds > 0);
-            Ok(v1::ListDecisionsResponse { period, ..v1::ListDecisionsResponse::default() })
+            Ok(v1::ListDecisionsResponse { period: request.period, ..v1::ListDecisionsResponse::default() })
         });
         let program = Browser::open(&fake).await.into_program();
         for (path, status, part) in [
             ("report?since=7d&country=nl", 200, "\"decisions\":15"),
             ("decisions?since=7d&sort=-packets", 200, "\"more\":false"),
-            ("decisions?since=2020-01-31&sort=-packets", 502, "upgrade"),
+            ("decisions?since=2020-01-31&sort=-packets", 200, "\"more\":false"),
             ("report?until=soon", 400, "\"until\""),
             ("report?since=1d&until=2d", 400, "\"since\""),
             ("events?types=decisions", 400, "\"types\""),

@@ -58,22 +58,21 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     list_page(visitor, (Place::Audit, "Audit"), topics, &top, list)
 }
 
-/// Returns the entries behind the one with the number `page`, and how many match from there on. Older coordinators do not count.
+/// Returns the entries behind the one with the number `page`, and how many match from there on.
 async fn read(
     visitor: &Visitor,
     view: &View,
     range: Option<&Range>,
     page: &str,
     limit: u32,
-) -> Result<(Batch<AuditEntry>, Option<u64>), Problem> {
+) -> Result<(Batch<AuditEntry>, u64), Problem> {
     let (since, until) = range.map_or((0, 0), |range| range.limits(visitor.now));
     let [actor, action, search] = ["actor", "action", "q"].map(|name| view.get(name).to_owned());
     let only = Some(AuditFilter { by_people: view.get("by") != "all", actor, action, search, since, until });
     let number: u64 = page.parse().unwrap_or_default();
     let (after, before) = if view.order().1 { (number, None) } else { (0, Some(number)) };
     let (rows, matches) = visitor.audit(ListAuditRequest { after, limit, before, only }).await?;
-    let listed = rows.len() as u64;
-    let has_more = matches.map_or(listed >= u64::from(limit), |matches| matches > listed);
+    let has_more = matches > rows.len() as u64;
     let next = rows.last().filter(|_| has_more).map(Row::key).unwrap_or_default();
     Ok((Batch { rows, next, is_cut: false }, matches))
 }
@@ -83,10 +82,9 @@ fn list(
     view: &View,
     range: Option<&Range>,
     batch: &Batch<AuditEntry>,
-    matches: Option<u64>,
+    total: u64,
 ) -> Markup {
     let (listed, is_by_people) = (batch.rows.len() as u64, view.get("by") != "all");
-    let total = matches.unwrap_or(listed);
     let which = html! {
         @if is_by_people { " by people" }
         @if let Some(range) = range { " " (range.words(visitor.now)) }
@@ -104,7 +102,6 @@ fn list(
     html! {
         section #audit data-part {
             h2.hidden { "Who did what" }
-            @if matches.is_none() { p.note { "The coordinator that answered is too old to filter, so these are all entries." } }
             @if batch.rows.is_empty() {
                 p.empty {
                     "No entry" (which) " matches. "

@@ -118,16 +118,12 @@ async fn search(
         severity: lowest.map(v1::Severity::from).unwrap_or_default().into(),
     };
     let found = visitor.cluster().list_events(request).await?.into_inner();
-    // The request has the beginning only in seconds, and older coordinators know neither the end nor the severity.
+    // The request has the beginning only in seconds.
     let matches = |event: &Past| {
         let at = event.record.at.as_micros();
         let is_repeated =
             is_brief && matches!(&event.record.event, Event::Decision(it) if it.extended == Some(true));
-        event.is_gap()
-            || (!is_repeated
-                && at >= since
-                && (until == 0 || at < until)
-                && Some(event.record.severity()) >= lowest)
+        event.is_gap() || (!is_repeated && at >= since)
     };
     let rows = found.events.into_iter().map(Past::from).filter(matches).collect();
     Ok((Batch { rows, next: found.next_page, is_cut: false }, found.searched_to))

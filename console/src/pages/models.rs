@@ -4,7 +4,7 @@ use crate::{
     change::{Act, Change},
     parts::{
         Bar, Chart, Column, Daily, Moment, Place, Rank, Ranking, Series, Tile, Tone, View, badge, chart,
-        count, counted, head, host_link, millionths, page, prose, ranking, short_count, table, tiles,
+        count, counted, head, millionths, page, prose, ranking, short_count, table, tiles,
     },
     problem::Problem,
     session::Visitor,
@@ -63,9 +63,6 @@ fn state(visitor: &Visitor, models: &Models) -> Markup {
                 }
             }
             @if let Some(drift) = &models.drift { p { (drift.sentence()) } }
-            @if !models.sensors_without_models.is_empty() {
-                p { "Without models until you upgrade them:" @for name in &models.sensors_without_models { " " a href=(host_link(name)) { (text(name)) } } }
-            }
             p.hint { "Models learn what is usual for this fleet from samples of what one address did in one minute. They raise alerts, and never block." }
             @if visitor.may_operate() {
                 p.actions {

@@ -74,15 +74,12 @@ impl SessionService for SessionApi {
 
     async fn sign_in(&self, request: Request<v1::SignInRequest>) -> RpcResult<v1::SignInResponse> {
         let caller = Caller::of(&request)?;
-        let v1::SignInRequest { name, password, browser, has_second_step } = request.into_inner();
+        let v1::SignInRequest { name, password, browser, .. } = request.into_inner();
         match self.sign_in.by_password(&caller, &name, password, &browser).await? {
             AfterPassword::Session(begun) => self.begun(begun),
-            AfterPassword::Pending(pending) if has_second_step => {
+            AfterPassword::Pending(pending) => {
                 Ok(Response::new(v1::SignInResponse { pending, ..v1::SignInResponse::default() }))
             }
-            AfterPassword::Pending(_) => Err(SignInError::Account(
-                "your account has a second factor, and this console is too old to request its code: update the console",
-            ).into()),
         }
     }
 

@@ -74,7 +74,7 @@ impl Sensors {
                 .is_some_and(|agent| agent.revoked.is_none() && agent.left_at.is_none())
         };
         for agent in agents {
-            if agent.role != Role::Sensor.name() || !agent.reads_content || !is_enrolled(&agent.id) {
+            if agent.role != Role::Sensor.name() || !is_enrolled(&agent.id) {
                 continue;
             }
             if agent.connected || agent.last_seen > recently {

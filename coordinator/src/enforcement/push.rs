@@ -302,8 +302,6 @@ impl ResponderService for PushService {
             version: convert::text("subscribe.version", version)?,
             address: caller.remote.to_string(),
             backend: convert::text("subscribe.backend", backend)?,
-            reads_content: false,
-            reads_models: false,
             process,
         };
         let ledger_id = convert::text("subscribe.ledger_id", ledger_id)?;

@@ -3,7 +3,7 @@
 use super::{
     Service,
     error::ServiceError,
-    text::{escape_input, format_count},
+    text::escape_input,
     writer::{ChangeContext, Written},
 };
 use crate::{caller::Caller, capture::Packets, single_host};
@@ -11,7 +11,6 @@ use netguard_cluster::{peer_client::peer_client, wall_clock::now};
 use netguard_core::{identity::Role, time::format_duration};
 use netguard_ledger::{CaptureCommand, Command, Outcome};
 use netguard_proto::v1;
-use std::collections::BTreeSet;
 use tonic::Status;
 
 const DEFAULT_PAUSE_SECONDS: u64 = 3_600;
@@ -28,12 +27,7 @@ impl Service {
         _: v1::ListPausesRequest,
     ) -> Result<v1::ListPausesResponse, ServiceError> {
         let ledger = self.ledger();
-        if ledger.pauses(now()).next().is_none() {
-            return Ok(v1::ListPausesResponse::default());
-        }
-        let older = self.sensors_without_pauses().await;
-        let pauses = ledger.pauses(now()).filter(|(sensor, _)| !older.contains(*sensor));
-        let pauses = pauses.map(|(sensor, pause)| v1::CapturePause {
+        let pauses = ledger.pauses(now()).map(|(sensor, pause)| v1::CapturePause {
             sensor: sensor.clone(),
             until: pause.until.as_micros(),
             by: pause.by.clone(),
@@ -42,7 +36,7 @@ impl Service {
         Ok(v1::ListPausesResponse { pauses: pauses.collect() })
     }
 
-    /// Errors: the sensor is unknown or of an earlier release, or the pause is too long.
+    /// Errors: the sensor is unknown, or the pause is too long.
     pub(crate) async fn set_capture(
         &self,
         by: ChangeContext,
@@ -59,16 +53,6 @@ impl Service {
             let command = Command::Capture(CaptureCommand::Resume { sensor });
             return self.writer("capture.start", by).commit_and_describe(command, describe).await;
         }
-        let older = self.sensors_without_pauses().await;
-        if older.contains(&which) {
-            return Err(too_old(&which));
-        }
-        let note = older.first().filter(|_| sensor.is_none()).map(|first| {
-            format!(
-                "capture goes on at {} of an earlier release, such as {first}",
-                format_count(older.len(), "sensor")
-            )
-        });
         let seconds = if seconds == 0 { DEFAULT_PAUSE_SECONDS } else { seconds };
         let describe = |_: &Outcome| {
             let time = format_duration(seconds);
@@ -77,9 +61,7 @@ impl Service {
             )
         };
         let command = Command::Capture(CaptureCommand::Pause { sensor, seconds, reason });
-        let mut written = self.writer("capture.stop", by).commit_and_describe(command, describe).await?;
-        written.notes.extend(note);
-        Ok(written)
+        self.writer("capture.stop", by).commit_and_describe(command, describe).await
     }
 
     /// Audits the request, and passes it to the coordinator to which the sensor is connected.
@@ -106,9 +88,6 @@ impl Service {
         let connected =
             self.fleet().await.get(Role::Sensor, &sensor).filter(|agent| agent.connected).cloned();
         let agent = connected.ok_or_else(|| Status::failed_precondition(&absent))?;
-        if !agent.reads_models {
-            return Err(too_old(&sensor).into());
-        }
         // A repeated request fetches other packets, so it needs its own audit entry.
         let writer = self.writer("capture.save", ChangeContext { request_id: None, ..by });
         writer.commit(Command::Capture(CaptureCommand::Save { sensor, filter, seconds })).await?;
@@ -131,15 +110,4 @@ impl Service {
         }
         Ok(name)
     }
-
-    async fn sensors_without_pauses(&self) -> BTreeSet<String> {
-        let fleet = self.fleet().await;
-        fleet.connected_as(Role::Sensor).filter(|it| !it.reads_models).map(|it| it.id.clone()).collect()
-    }
-}
-
-fn too_old(sensor: &str) -> ServiceError {
-    ServiceError::precondition(format!(
-        "{sensor} is of an earlier release, which can neither pause nor save packets: upgrade it"
-    ))
 }

@@ -51,8 +51,6 @@ pub(crate) struct ListedContent {
 pub(crate) struct SensorContent {
     pub(crate) sensor: String,
     pub(crate) used: Option<UsedContent>,
-    /// False for a sensor of version 0.1.0.
-    pub(crate) reads_content: bool,
 }
 
 impl Service {
@@ -348,8 +346,7 @@ fn with_sensors(item: &ContentItem, sensors: &[&AgentStatus], is_single: bool) -
             listed.failing += u32::from(!used.problem.is_empty());
         }
         if is_single {
-            let (sensor, reads_content) = (sensor.id.clone(), sensor.reads_content);
-            listed.sensors.push(SensorContent { sensor, used: used.cloned(), reads_content });
+            listed.sensors.push(SensorContent { sensor: sensor.id.clone(), used: used.cloned() });
         }
     }
     listed

@@ -296,9 +296,7 @@ fn page_with_lists(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
 
 /// Returns one page, in the order of the decisions' ids or, if the query says so, newest first.
 fn page(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
-    // An older coordinator that sorts by id made the previous page.
-    let continues_by_id = matches!(query.after, Some(PageEnd::Id(_)));
-    if query.newest && !continues_by_id {
+    if query.newest {
         return newest(ledger, query);
     }
     let limit = page_size(query.limit, DEFAULT_PAGE, MAX_PAGE);

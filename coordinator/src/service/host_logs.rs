@@ -67,13 +67,14 @@ pub(super) fn host_services<'a>(sensors: impl Iterator<Item = &'a AgentStatus>) 
 mod tests {
     use super::*;
     use netguard_core::logs::LogState;
-    use netguard_proto::v1::ServiceStatus;
+    use netguard_proto::v1::{ServiceState, ServiceStatus};
 
     #[test]
     fn a_service_of_a_thousand_hosts_is_one_entry_for_each_protection() {
         let sensor = |id: u32| {
             let (name, ports) = ("dovecot".to_owned(), vec![id]);
-            let service = ServiceStatus { name, ports, by_log: id != 7, ..ServiceStatus::default() };
+            let state = if id == 7 { ServiceState::Unprotected } else { ServiceState::Protected };
+            let service = ServiceStatus { name, ports, state: state.into(), ..ServiceStatus::default() };
             AgentStatus { id: id.to_string(), services: vec![service], ..AgentStatus::default() }
         };
         let sensors: Vec<_> = (1..=1_000).map(sensor).collect();

@@ -12,12 +12,8 @@ use crate::{
     models::{self, progress_of, random_seed},
 };
 use netguard_cluster::wall_clock::now;
-use netguard_core::identity::Role;
 use netguard_ledger::{Command, ModelCommand, Outcome, TrainingRequest};
 use netguard_proto::v1;
-
-/// Most sensors of earlier releases that are named.
-const MAX_NAMED_SENSORS: usize = 100;
 
 impl Service {
     pub(crate) async fn lead_models(self) {
@@ -29,10 +25,8 @@ impl Service {
         _: &Caller,
         _: v1::ListModelsRequest,
     ) -> Result<v1::ListModelsResponse, ServiceError> {
-        let pipeline = &self.shared.pipeline;
-        let (counts, fleet) = tokio::join!(pipeline.samples.counts(), self.fleet());
-        let without = fleet.connected_as(Role::Sensor).filter(|it| !it.reads_models).map(|it| it.id.clone());
-        Ok(message::overview(&self.ledger(), &counts, without.take(MAX_NAMED_SENSORS).collect(), now()))
+        let counts = self.shared.pipeline.samples.counts().await;
+        Ok(message::overview(&self.ledger(), &counts, now()))
     }
 
     /// Requests a training, which the leader makes in the background.

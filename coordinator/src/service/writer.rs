@@ -39,7 +39,7 @@ pub(crate) struct Written {
     pub(crate) outcome: String,
     /// The decisions that were made, extended or lifted, or the first of them.
     pub(crate) decisions: Vec<Decision>,
-    /// The number of all. `None`: the cluster is too old to do everything that was requested at once.
+    /// The number of all.
     pub(crate) total: Option<u64>,
     /// Further information for the caller, such as the disabled parts of a new pack.
     pub(crate) notes: Vec<String>,

@@ -1,4 +1,4 @@
-//! The stream of a sensor or decoy. One with the name `old` is of an earlier release.
+//! The stream of a sensor or decoy.
 
 use crate::cluster::{Cluster, TIMEOUT, connect};
 use netguard_cluster::wall_clock::now;
@@ -37,8 +37,6 @@ impl Agent {
             sensor_id: name.into(),
             epoch: rand::random(),
             networks: vec![Prefix::containing(HOST.into(), 24).into()],
-            reads_honeytokens: name != "old",
-            reads_models: name != "old",
             ..Default::default()
         };
         let (messages, outgoing) = mpsc::channel(4);

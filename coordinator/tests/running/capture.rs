@@ -11,10 +11,10 @@ async fn next_request(sensor: &mut Agent) -> PacketsInstruction {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_pause_is_bounded_and_names_the_sensors_that_ignore_it() {
+async fn a_pause_is_bounded_and_can_end_at_one_sensor() {
     let cluster = Cluster::start().await;
     let (mut owner, mut sensors) = (cluster.owner().await, Vec::new());
-    for name in ["web-1", "web-2", "old"] {
+    for name in ["web-1", "web-2"] {
         let mut sensor = Agent::join_at(&cluster, &cluster.running, "sensor", name).await;
         sensor.report(vec![], vec![]).await;
         sensors.push(sensor);
@@ -25,24 +25,18 @@ async fn a_pause_is_bounded_and_names_the_sensors_that_ignore_it() {
         seconds,
         reason: String::new(),
     };
-    for (sensor, seconds, why) in
-        [("web-1", 86_401, "1s to 1d"), ("old", 0, "earlier release"), ("web-3", 0, "no sensor")]
-    {
+    for (sensor, seconds, why) in [("web-1", 86_401, "1s to 1d"), ("web-3", 0, "no sensor")] {
         let refused = owner.set_capture(set(sensor, true, seconds)).await.unwrap_err();
         assert!(refused.message().contains(why), "{refused}");
     }
 
-    let notes = owner.set_capture(set("", true, 0)).await.unwrap().into_inner().notes;
-    assert_eq!(notes, ["capture goes on at 1 sensor of an earlier release, such as old"]);
+    owner.set_capture(set("", true, 0)).await.unwrap();
     sensors[0].receive(|it| matches!(it, Instruction::PausedFor(1..=3_600_000_000))).await;
     owner.set_capture(set("web-1", false, 0)).await.unwrap();
     sensors[0].receive(|it| *it == Instruction::PausedFor(0)).await;
 
     let pauses = owner.list_pauses(ListPausesRequest {}).await.unwrap().into_inner().pauses;
     assert_eq!(pauses.iter().map(|pause| &pause.sensor).collect::<Vec<_>>(), ["web-2"]);
-    assert!(
-        !sensors[2].report(vec![], vec![]).await.iter().any(|it| matches!(it, Instruction::PausedFor(_)))
-    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -222,7 +222,6 @@ async fn sessions_are_escaped_limited_and_counted_once() {
 async fn a_used_honeytoken_names_its_place_and_only_a_proven_login_blocks() {
     let cluster = enforcing().await;
     let mut sensor = Agent::join(&cluster, "sensor").await;
-    let mut old = Agent::join_at(&cluster, &cluster.running, "sensor", "old").await;
     for (id, credential, link) in [("a", Some([1; 32]), None), ("b", None, Some([2; 32]))] {
         let add = DecoyCommand::AddHoneytoken {
             id: id.into(),
@@ -234,7 +233,6 @@ async fn a_used_honeytoken_names_its_place_and_only_a_proven_login_blocks() {
         commit(&cluster, Command::Decoy(Box::new(add))).await;
     }
     sensor.receive(|it| matches!(it, Instruction::Honeytokens(all) if all.links == [2; 32])).await;
-    assert!(!old.report(vec![], vec![]).await.iter().any(|it| matches!(it, Instruction::Honeytokens(_))));
 
     let used = |secret, host, proven| {
         v1::AgentEvent::from(HoneytokenUse {

@@ -82,9 +82,6 @@ async fn refusals_are_logged_in_their_trace() {
         log_hosts: vec![],
         interfaces: vec!["eth0".into()],
         conditions: BTreeSet::new(),
-        reads_content: false,
-        reads_honeytokens: false,
-        reads_models: false,
     };
     let messages = [sensor_message::Of::Hello(hello.into()), sensor_message::Of::Batch(scan().into())];
     let messages = messages.map(|of| SensorMessage { of: Some(of) });

@@ -114,11 +114,10 @@ async fn alert(cluster: &Cluster, kind: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn too_few_or_equal_windows_make_no_model_and_old_sensors_are_listed() {
+async fn too_few_or_equal_windows_make_no_model() {
     let cluster = Cluster::start().await;
     let mut scene = Scene::at(&cluster, &cluster.running).await;
-    let _old = Agent::join_at(&cluster, &cluster.running, "sensor", "old").await;
-    let list = scene.until("the old sensor is listed", |list| list.sensors_without_models == ["old"]).await;
+    let list = scene.owner.list_models(v1::ListModelsRequest {}).await.unwrap().into_inner();
     let refused = scene.owner.train_model(v1::TrainModelRequest { seed: None }).await.unwrap_err();
     assert!(list.next.contains("750 more windows and 72 more hours"), "{}", list.next);
     assert_eq!((&*list.state, refused.message()), ("learning", &*list.next));
@@ -170,9 +169,7 @@ mod long {
         let (attacker, last_hour) = (scene.digests.address([203, 0, 113, 7].into()), hours(0).end - 1);
         scene.sample(&fleet(12, hours(3), 6)).await;
         scene.states(&["shadow"]).await;
-        let wanted =
-            |reads_models| cluster.running.pipeline.content().wanted_by("web-1", reads_models).unwrap();
-        assert_eq!([true, false].map(|reads_models| wanted(reads_models).contents.len()), [1, 0]);
+        assert_eq!(cluster.running.pipeline.content().wanted_by("web-1").unwrap().contents.len(), 1);
         scene.find(9..10).await;
 
         // The hour of a blocked source does not raise the threshold.

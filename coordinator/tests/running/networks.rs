@@ -48,9 +48,6 @@ async fn hello(
         log_hosts: log_hosts.iter().map(|host| host.parse().unwrap()).collect(),
         interfaces: vec!["eth0".into()],
         conditions: BTreeSet::new(),
-        reads_content: false,
-        reads_honeytokens: false,
-        reads_models: false,
     };
     let (messages, outgoing) = mpsc::channel(4);
     messages.send(SensorMessage { of: Some(sensor_message::Of::Hello(hello.into())) }).await.unwrap();

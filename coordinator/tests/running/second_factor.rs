@@ -7,7 +7,7 @@ use crate::{
 };
 use netguard_proto::v1::{
     BeginSecondFactorRequest, ConfirmSecondFactorRequest, FinishSignInRequest, ListAuditRequest,
-    ListPeopleRequest, PasswordAndCode, SetPersonRequest, SignInRequest, SignInResponse, UseLinkRequest,
+    ListPeopleRequest, PasswordAndCode, SetPersonRequest, SignInResponse, UseLinkRequest,
 };
 use ring::hmac;
 use tonic::{Code, Response};
@@ -90,13 +90,10 @@ async fn the_whole_cluster_accepts_each_code_once_and_limits_guesses() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn older_consoles_and_links_need_the_code_until_another_owner_removes_the_factor() {
+async fn links_need_the_code_until_another_owner_removes_the_factor() {
     let cluster = Cluster::start().await;
     let console = Console::enrol(&cluster).await;
     let alice = enrol(&cluster, &console).await;
-    let older = SignInRequest { name: "alice".into(), password: PASSWORD.into(), ..SignInRequest::default() };
-    let refused = console.sessions().sign_in(console.request(older)).await.unwrap_err();
-    assert_eq!(refused.code(), Code::FailedPrecondition);
     let wrong = console.sign_in("alice", "wrong", "").await.unwrap_err();
     assert_eq!(wrong.message(), console.sign_in("nobody", "wrong", "").await.unwrap_err().message());
 

@@ -33,7 +33,7 @@ pub const BUSY_METADATA: &str = "netguard-busy";
 /// Longest wait for the coordinator's answer. It needs a commit on a majority, possibly after the election of a new
 /// leader.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
-/// Longest wait for a busy coordinator. One of 0.2.0 takes 7 minutes for 10,000 hosts.
+/// Longest wait for a busy coordinator.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 /// Longest wait while connections are closed at once. A load balancer without coordinators does that too.
 const CLOSED_TIMEOUT: Duration = Duration::from_secs(60);

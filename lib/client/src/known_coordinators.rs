@@ -51,8 +51,7 @@ impl KnownCoordinators {
         self.addresses.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Replaces the addresses by those that the cluster has `sent`. An empty list, as from older coordinators,
-    /// changes nothing.
+    /// Replaces the addresses by those that the cluster has `sent`. An empty list changes nothing.
     pub fn remember(&self, sent: &[String]) {
         let sent = usable(sent.iter().map(String::as_str));
         let mut addresses = self.addresses.lock().unwrap_or_else(PoisonError::into_inner);

@@ -102,12 +102,6 @@ impl DecidedSources {
         self.len() == 0
     }
 
-    /// Returns the memory in use, in bytes.
-    #[must_use]
-    pub fn memory_bytes(&self) -> usize {
-        self.0.each_ref().map(|families| families.v4.memory_bytes() + families.v6.memory_bytes()).iter().sum()
-    }
-
     /// Returns the decision that applies to `address` at `now`, if there is one.
     #[must_use]
     pub fn find(&self, address: IpAddr, now: Timestamp) -> Option<(Verb, SourceDecision)> {

@@ -446,11 +446,11 @@ impl Uplink {
             interfaces: self.watched.borrow().interfaces.clone(),
             conditions: self.reported_conditions.clone(),
             addresses: self.addresses.iter().map(|address| address_bytes(*address)).collect(),
-            reads_content: self.content.is_some(),
-            reads_honeytokens: self.honeytokens.is_some(),
+            reads_content: true,
+            reads_honeytokens: true,
             settled: Some(self.outbox.retained.acknowledged),
-            reads_models: self.sensor.is_some(),
-            reads_standing: self.sensor.is_some(),
+            reads_models: true,
+            reads_standing: true,
             log_hosts: self.log_hosts.0.iter().map(|address| address_bytes(*address)).collect(),
         }
     }

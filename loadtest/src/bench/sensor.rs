@@ -30,9 +30,6 @@ pub(crate) async fn open_stream(
         log_hosts: vec![],
         interfaces: vec!["eth0".into()],
         conditions,
-        reads_content: false,
-        reads_honeytokens: false,
-        reads_models: false,
     };
     batches.send(SensorMessage { of: Some(Of::Hello(hello.into())) }).await?;
     let mut client = SensorServiceClient::new(channel);

@@ -229,6 +229,7 @@ async fn start_sensor(
         ports: vec![port],
         by_log: true,
         by_packets: port == 22,
+        state: netguard_proto::v1::ServiceState::Protected.into(),
         ..Default::default()
     };
     let services =

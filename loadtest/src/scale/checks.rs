@@ -75,11 +75,8 @@ pub(super) async fn sums(site: &mut Site<'_>, outage: &Outage, figures: &mut Fig
             counted + outage.uncounted as f64 >= judged as f64,
             "{judged} acknowledged, but the judges count {counted}"
         );
-        // Earlier releases show no totals. Those of later ones include the real hosts.
-        let Some(shown) = site.fleet.admin.status().await?.evidence else {
-            ensure!(shed.is_empty(), "`status` does not show what was shed: {shed:?}");
-            return Ok(());
-        };
+        // These totals include the real hosts.
+        let shown = site.fleet.admin.status().await?.evidence.unwrap_or_default();
         let is_shown = shown.judged >= judged
             && shed.iter().all(|(reason, count)| shown.shed.get(reason) >= Some(count))
             && shown.sent == shown.judged + shown.shed.values().sum::<u64>() + shown.waiting;
@@ -119,9 +116,7 @@ pub(super) async fn conclude(site: &Site<'_>, figures: &mut Figures) -> anyhow::
         times.push(seconds(began.elapsed() * 1_000));
     }
     figures.status_ms = Percentiles::of(&times);
-    // Earlier releases have no pages.
-    let page =
-        site.program.run(&["responders", "--limit", "100"]).or_else(|_| site.program.run(&["responders"]))?;
+    let page = site.program.run(&["responders", "--limit", "100"])?;
     figures.page_bytes = page.to_string().len();
     figures.agents = site.agents().await?;
     if let Some(count) = figures.shed.get("proof") {

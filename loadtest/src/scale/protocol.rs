@@ -13,9 +13,9 @@ const HOSTS_PER_SIMULATOR: u32 = 4_000;
 /// A request to all simulators. Each starts the work for its own hosts, and answers at once with its [`Progress`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Request {
-    /// Without a token for all hosts, each agent gets its own.
+    /// Enrols with the one token of all hosts.
     Enrol {
-        token: Option<String>,
+        token: String,
     },
     Connect,
     Noise {

@@ -93,8 +93,7 @@ async fn enrol(
     let token = admin.call("token", async |mut client| {
         client.create_token(v1::CreateTokenRequest { role: "host".into(), uses, ..Default::default() }).await
     });
-    // Version 0.2.0 has no tokens for hosts.
-    let token = token.await.ok().map(|created| created.token);
+    let token = token.await?.token;
     let mut progress = simulators.request(&Request::Enrol { token }).await?;
     let mut advanced = Instant::now();
     while progress.busy > 0 {

@@ -3,7 +3,8 @@
 use super::{Condition, KnownPeersReport, Probe};
 use crate::v1;
 use netguard_core::{
-    content::UsedContent, logs::LogStatus, rollout::CanaryReport, shard::NodeId, time::Timestamp,
+    content::UsedContent, identity::Role, logs::LogStatus, rollout::CanaryReport, shard::NodeId,
+    time::Timestamp,
 };
 use std::collections::BTreeMap;
 
@@ -39,10 +40,8 @@ pub struct AgentStatus {
     /// The networks that were accepted as a sensor's own, and others that it reports.
     pub networks: Vec<String>,
     pub unconfirmed_networks: Vec<String>,
-    /// The content that a sensor uses, and whether it can use any.
+    /// The content that a sensor uses.
     pub contents: Vec<UsedContent>,
-    pub reads_content: bool,
-    pub reads_models: bool,
     /// The logs that a sensor reads, or should read.
     pub logs: Vec<LogStatus>,
     /// The services on the host of a sensor.
@@ -72,6 +71,7 @@ pub struct AgentStatus {
 
 impl From<AgentStatus> for v1::Agent {
     fn from(agent: AgentStatus) -> Self {
+        let is_sensor = agent.role == Role::Sensor.name();
         Self {
             id: agent.id,
             role: agent.role,
@@ -107,8 +107,8 @@ impl From<AgentStatus> for v1::Agent {
             unconfirmed_networks: agent.unconfirmed_networks,
             explained: agent.explained.into_iter().map(Into::into).collect(),
             contents: agent.contents.into_iter().map(Into::into).collect(),
-            reads_content: agent.reads_content,
-            reads_models: agent.reads_models,
+            reads_content: is_sensor,
+            reads_models: is_sensor,
             decoy: agent.decoy,
             services: agent.services,
             logs: agent.logs.into_iter().map(Into::into).collect(),
@@ -145,8 +145,6 @@ impl From<v1::Agent> for AgentStatus {
             networks: wire.networks,
             unconfirmed_networks: wire.unconfirmed_networks,
             contents: contents.collect(),
-            reads_content: wire.reads_content,
-            reads_models: wire.reads_models,
             decoy: wire.decoy,
             services: wire.services,
             logs: wire.logs.into_iter().filter_map(|log| log.try_into().ok()).collect(),
@@ -206,8 +204,6 @@ mod tests {
             networks: text("10.0.0.0/24"),
             unconfirmed_networks: text("172.16.0.0/12"),
             contents: vec![UsedContent { name: "shop".into(), version: 14, ..UsedContent::default() }],
-            reads_content: true,
-            reads_models: true,
             decoy: Some(v1::DecoyReport::default()),
             services: vec![v1::ServiceStatus::default()],
             logs: vec![LogStatus {

@@ -56,8 +56,8 @@ pub struct Delta {
 pub struct Digest {
     pub revision: u64,
     pub entries: SetDigest,
-    /// The digest of the never-block list. `None` from coordinators of version 0.1.0.
-    pub never_block: Option<SetDigest>,
+    /// The digest of the never-block list.
+    pub never_block: SetDigest,
 }
 
 /// The time of the cluster.
@@ -243,12 +243,9 @@ impl TryFrom<v1::Digest> for Digest {
     type Error = ConvertError;
 
     fn try_from(wire: v1::Digest) -> Result<Self, ConvertError> {
-        let never_block = match wire.never_block_hash.as_slice() {
-            [] => None,
-            hash => Some(SetDigest {
-                count: wire.never_block_count,
-                hash: hash16("digest.never_block_hash", hash)?,
-            }),
+        let never_block = SetDigest {
+            count: wire.never_block_count,
+            hash: hash16("digest.never_block_hash", &wire.never_block_hash)?,
         };
         let entries = SetDigest { count: wire.count, hash: hash16("digest.hash", &wire.hash)? };
         Ok(Self { revision: wire.revision, entries, never_block })
@@ -261,8 +258,8 @@ impl From<Digest> for v1::Digest {
             revision: digest.revision,
             count: digest.entries.count,
             hash: digest.entries.hash.to_vec(),
-            never_block_count: digest.never_block.map_or(0, |digest| digest.count),
-            never_block_hash: digest.never_block.map(|digest| digest.hash.to_vec()).unwrap_or_default(),
+            never_block_count: digest.never_block.count,
+            never_block_hash: digest.never_block.hash.to_vec(),
         }
     }
 }

@@ -8,7 +8,7 @@ impl TryFrom<&v1::Event> for EventRecord {
 
     fn try_from(wire: &v1::Event) -> Result<Self, InvalidEvent> {
         let record = Self::from_json(&wire.json)?;
-        // Older coordinators send no severity, and newer ones may send another.
+        // A newer coordinator may send a severity that this version does not know.
         Ok(match severity(wire.severity()) {
             Some(given) => record.with_severity(given),
             None => record,

@@ -51,17 +51,13 @@ pub struct Hello {
     pub epoch: u64,
     pub version: String,
     pub networks: Vec<Prefix>,
-    /// The host's own addresses on these interfaces. Sensors of version 0.1.0 report none.
+    /// The host's own addresses on these interfaces.
     pub addresses: Vec<IpAddr>,
     /// Other hosts whose logs the sensor receives.
     pub log_hosts: Vec<IpAddr>,
     pub interfaces: Vec<String>,
     /// The conditions at the sensor, as in [`Batch`].
     pub conditions: BTreeSet<String>,
-    /// Whether the sensor reads which content it is to use. Sensors of version 0.1.0 do not.
-    pub reads_content: bool,
-    pub reads_honeytokens: bool,
-    pub reads_models: bool,
 }
 
 /// A batch of evidence. Invalid records are only counted.
@@ -113,9 +109,6 @@ impl TryFrom<v1::SensorHello> for Hello {
                 .map(|interface| visible("hello.interfaces", interface, MAX_LABEL_BYTES))
                 .collect::<Result<_, _>>()?,
             conditions: conditions("hello.conditions", wire.conditions)?,
-            reads_content: wire.reads_content,
-            reads_honeytokens: wire.reads_honeytokens,
-            reads_models: wire.reads_models,
         })
     }
 }
@@ -131,10 +124,10 @@ impl From<Hello> for v1::SensorHello {
             conditions: hello.conditions.into_iter().collect(),
             addresses: hello.addresses.into_iter().map(address_bytes).collect(),
             log_hosts: hello.log_hosts.into_iter().map(address_bytes).collect(),
-            reads_content: hello.reads_content,
-            reads_honeytokens: hello.reads_honeytokens,
-            reads_models: hello.reads_models,
-            reads_standing: false,
+            reads_content: true,
+            reads_honeytokens: true,
+            reads_models: true,
+            reads_standing: true,
             settled: None,
         }
     }

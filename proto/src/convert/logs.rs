@@ -6,8 +6,6 @@ use netguard_core::logs::{LogState, LogStatus, MAX_LOG_STATUSES, Protection};
 
 /// Most services in a report.
 pub const MAX_SERVICES: usize = 256;
-/// Most services that coordinators before 0.5.0 accept.
-const MAX_FIRST_SERVICES: usize = 32;
 /// Most ports that are reported for a service.
 pub const MAX_SERVICE_PORTS: usize = 16;
 
@@ -45,20 +43,16 @@ fn checked_service(wire: v1::ServiceStatus) -> Result<v1::ServiceStatus, Convert
 
 impl From<LogReport> for v1::LogReport {
     fn from(report: LogReport) -> Self {
-        let mut services = report.services;
-        let first =
-            services.iter().take_while(|it| it.protection() != Protection::ScansAndFloodsOnly).count();
-        let more_services = services.split_off(first.min(MAX_FIRST_SERVICES));
-        Self { logs: report.logs.into_iter().map(Into::into).collect(), services, more_services }
+        let logs = report.logs.into_iter().map(Into::into).collect();
+        Self { logs, services: report.services, more_services: Vec::new() }
     }
 }
 
 impl v1::ServiceStatus {
-    /// Returns the state, also for a sensor before 0.5.0.
+    /// Returns the state. One that this version does not know counts as unprotected.
     #[must_use]
     pub fn protection(&self) -> Protection {
         match self.state() {
-            v1::ServiceState::Unspecified if self.by_log || self.by_packets => Protection::Protected,
             v1::ServiceState::Unspecified | v1::ServiceState::Unprotected => Protection::Unprotected,
             v1::ServiceState::NotYetSeen => Protection::NotYetSeen,
             v1::ServiceState::Protected => Protection::Protected,
@@ -125,15 +119,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn older_coordinators_get_no_more_services_than_they_accept() {
-        let report = LogReport { logs: vec![], services: vec![v1::ServiceStatus::default(); 40] };
-        let wire = v1::LogReport::from(report.clone());
-        assert_eq!(wire.services.len(), 32);
-        assert_eq!(LogReport::try_from(wire), Ok(report));
+    fn both_lists_of_services_are_read() {
+        let services = |count| vec![v1::ServiceStatus::default(); count];
+        let wire = v1::LogReport { logs: vec![], services: services(32), more_services: services(8) };
+        assert_eq!(LogReport::try_from(wire), Ok(LogReport { logs: vec![], services: services(40) }));
     }
 
     #[test]
-    fn a_log_that_is_not_read_has_a_state_that_older_coordinators_know() {
+    fn a_log_that_is_not_read_is_sent_as_unreadable() {
         let (why, remedy) = (String::new(), String::new());
         let status = LogStatus { state: LogState::NotRead, log: "for dovecot".into(), why, remedy };
         let wire = v1::LogStatus::from(status.clone());

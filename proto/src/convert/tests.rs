@@ -50,7 +50,7 @@ proptest! {
         let delta = Delta { previous: revision - 1, revision, changes, trace: TraceParent::default(), committed_at: Some(at), more: revision % 2 == 0, left_out: vec![] };
         prop_assert_eq!(over_the_wire::<_, v1::Delta>(&delta), Ok(delta));
         let set = SetDigest { count: revision, hash: [7; 16] };
-        let digest = Digest { revision, entries: set, never_block: (revision % 2 == 0).then_some(set) };
+        let digest = Digest { revision, entries: set, never_block: SetDigest { count: 3, hash: [9; 16] } };
         prop_assert_eq!(over_the_wire::<_, v1::Digest>(&digest), Ok(digest));
         let part = SnapshotPart { ledger_id: "l".into(), revision, entries, never_block, last: true, throttle_per_minute: Some(20), holds, left_out: vec![] };
         prop_assert_eq!(over_the_wire::<_, v1::SnapshotPart>(&part), Ok(part));
@@ -146,9 +146,6 @@ fn a_hello_message_is_checked() {
         log_hosts: vec![],
         interfaces: vec!["eth0".into()],
         conditions: ["capture.blind".to_owned()].into(),
-        reads_content: true,
-        reads_honeytokens: false,
-        reads_models: false,
     };
     assert_eq!(over_the_wire::<_, v1::SensorHello>(&hello), Ok(hello.clone()));
     let with = |conditions: Vec<String>| {

@@ -45,13 +45,18 @@ impl ServiceCounts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{convert::AgentStatus, v1::ServiceStatus};
+    use crate::{
+        convert::AgentStatus,
+        v1::{ServiceState, ServiceStatus},
+    };
 
     #[test]
     fn no_service_is_protected_on_a_host_that_enforces_nothing() {
         let agent = |role: &str| AgentStatus { role: role.into(), connected: true, ..AgentStatus::default() };
-        let services =
-            vec![ServiceStatus { by_log: true, ..ServiceStatus::default() }, ServiceStatus::default()];
+        let services = vec![
+            ServiceStatus { state: ServiceState::Protected.into(), ..ServiceStatus::default() },
+            ServiceStatus::default(),
+        ];
         let sensor = AgentStatus { services, ..agent("sensor") };
         let stopped = AgentStatus { conditions: vec![ENFORCEMENT_STOPPED.into()], ..agent("responder") };
         let counts = [agent("responder"), stopped, agent("decoy")].map(|other| {

@@ -46,7 +46,7 @@ shown! {
         pub networks: Vec<String>,
         /// Further networks that it names, with its addresses there. What it reports about them is ignored.
         pub unconfirmed_networks: Vec<String>,
-        /// Whether it uses models, can be paused, and can send packets. Those of earlier releases do not.
+        /// Always true: every sensor uses models, can be paused, and can send packets.
         pub reads_models: bool,
         /// The services that listen on its host, and what protects them.
         pub services: Vec<ListeningService> = agent.services.into_iter().map(Into::into).collect(),

@@ -53,7 +53,7 @@ shown! {
         pub version: u64 = used.version,
         pub used_for_seconds: u64 = used.used_for / 1_000_000,
         pub problem: String = used.problem,
-        /// False for a sensor of version 0.1.0.
+        /// Always true.
         pub reads_content: bool,
     }
 }

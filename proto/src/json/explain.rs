@@ -75,7 +75,7 @@ pub struct ExplainedDecision {
     pub because: String,
     /// Link to its trace, if the client has a tracing system.
     pub trace_url: Option<String>,
-    /// When it was made or last extended, if a coordinator of this version answered; 0 if that is not known any more.
+    /// When it was made or last extended, if that is still known.
     #[serde(skip)]
     changed_at_us: Option<u64>,
 }
@@ -111,12 +111,7 @@ impl ExplainedDecision {
     /// evidence or a repeated import. `None` if it is not effective there, or if one of the times is not known.
     #[must_use]
     pub fn effective_after(&self, host: &HostEffect) -> Option<Duration> {
-        let since = match self.changed_at_us {
-            Some(0) => return None,
-            Some(changed) => changed,
-            // NetGuard 0.1.0 does not send it.
-            None => self.decision.created_at_us,
-        };
+        let since = self.changed_at_us?;
         let after = host.effective_at_us.checked_sub(since).filter(|_| host.effective);
         after.map(Duration::from_micros)
     }
@@ -141,7 +136,7 @@ impl From<v1::ExplainedDecision> for ExplainedDecision {
             techniques: explained.techniques,
             because: explained.because,
             trace_url: None,
-            changed_at_us: explained.changed_at,
+            changed_at_us: explained.changed_at.filter(|at| *at != 0),
         }
     }
 }
@@ -226,6 +221,5 @@ mod tests {
         assert_eq!(after(Some(500 * second), 502), Some(2), "a repeated import");
         assert_eq!(after(Some(0), 502), None, "it is not known when it was extended");
         assert_eq!(after(Some(500 * second), 0), None, "it is not effective");
-        assert_eq!(after(None, 103), Some(3), "an older coordinator");
     }
 }

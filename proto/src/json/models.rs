@@ -35,7 +35,7 @@ shown! {
         /// Newest first.
         pub versions: Vec<ModelVersion> = list.versions.into_iter().map(Into::into).collect(),
         pub drift: Option<ModelDrift> = drift,
-        /// Connected sensors of an earlier release.
+        /// Always empty: every sensor uses models.
         pub sensors_without_models: Vec<String>,
         /// Oldest first.
         pub history: Vec<ModelDay> = history.collect(),

@@ -29,7 +29,7 @@ pub struct Status {
     pub responders_gone: u32,
     pub decoys: u32,
     pub decoys_connected: u32,
-    /// What became of the evidence. Missing from older coordinators, like `limits`.
+    /// What became of the evidence.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub evidence: Option<EvidenceSums>,
     #[serde(skip_serializing_if = "Option::is_none")]

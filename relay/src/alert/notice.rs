@@ -21,7 +21,7 @@ pub(super) struct Notice {
     /// The same for each attempt to send the message.
     pub(super) id: String,
     pub(super) cluster: String,
-    /// Distinguishes the cluster from others of the same name. Empty if its coordinators are older than NetGuard 0.3.0.
+    /// Distinguishes the cluster from others of the same name. Empty until a coordinator has named it.
     pub(super) installation: String,
     pub(super) kind: String,
     /// The highest severity of its alerts.

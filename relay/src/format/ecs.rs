@@ -186,7 +186,7 @@ fn add_rule_and_threat(document: &mut JsonObject<'_>, fields: &EventFields<'_>) 
     }
     let mut ids: Vec<&str> = inner.techniques.iter().map(|technique| &*technique.id).collect();
     if ids.is_empty() {
-        // The events of older coordinators have only kinds.
+        // Events that early releases have stored in the history name only kinds.
         let verb =
             inner.verb.as_deref().map(|verb| if verb == "shield" { Verb::Shield } else { Verb::Block });
         ids = attack::technique_ids(&kinds().filter_map(Kind::built_in).collect::<Vec<_>>(), verb, &[]);

@@ -229,9 +229,7 @@ impl Mirror {
         let never_block = self.desired.never_block_digest();
         self.position.as_ref().is_some_and(|position| position.revision == digest.revision)
             && self.ignored.explains_entries(&self.digest, &digest.entries)
-            && digest
-                .never_block
-                .is_none_or(|theirs| self.ignored.explains_never_block(&never_block, &theirs))
+            && self.ignored.explains_never_block(&never_block, &digest.never_block)
     }
 
     /// Returns how many items from newer coordinators are not understood and therefore not enforced.

@@ -199,12 +199,8 @@ impl TestService {
     }
 
     async fn digest(&self, revision: u64, entries: &[Entry]) {
-        let SetDigest { count, hash } = SetDigest::from_entries(entries);
-        self.push(
-            1,
-            push::Of::Digest(v1::Digest { revision, count, hash: hash.to_vec(), ..v1::Digest::default() }),
-        )
-        .await;
+        let (entries, never_block) = (SetDigest::from_entries(entries), SetDigest::default());
+        self.push(1, push::Of::Digest(Digest { revision, entries, never_block }.into())).await;
     }
 
     async fn report(&mut self) -> v1::EnforcementReport {

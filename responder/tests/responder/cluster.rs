@@ -21,7 +21,7 @@ use netguard_core::{
     trace::TraceParent,
 };
 use netguard_proto::{
-    convert::{Delta, SnapshotPart},
+    convert::{Delta, Digest, SnapshotPart},
     v1::{self, push},
 };
 use std::{net::SocketAddr, path::Path, time::Duration};
@@ -130,6 +130,6 @@ pub fn delta(previous: u64, entry: &Entry) -> push::Of {
 }
 
 pub fn digest(revision: u64, entries: &[Entry]) -> push::Of {
-    let SetDigest { count, hash } = SetDigest::from_entries(entries);
-    push::Of::Digest(v1::Digest { revision, count, hash: hash.to_vec(), ..v1::Digest::default() })
+    let (entries, never_block) = (SetDigest::from_entries(entries), SetDigest::default());
+    push::Of::Digest(Digest { revision, entries, never_block }.into())
 }

@@ -54,10 +54,6 @@ impl View for ContentDetails {
         let versions = table(["VERSION", "STATE", "SENSORS", "BYTES", "ADDED", "BY", "WHY"], versions);
         let sensors = self.sensors.iter().map(|sensor| {
             let used = sensor.version > 0;
-            let problem = match sensor.reads_content {
-                true => sensor.problem.as_str(),
-                false => "its version uses no content: upgrade it",
-            };
             [
                 sensor.sensor.clone(),
                 if used { sensor.version.to_string() } else { String::new() },
@@ -66,7 +62,7 @@ impl View for ContentDetails {
                 } else {
                     String::new()
                 },
-                problem.to_owned(),
+                sensor.problem.clone(),
             ]
         });
         let sensors = table(["SENSOR", "VERSION", "FOR", "PROBLEM"], sensors);

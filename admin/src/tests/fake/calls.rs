@@ -77,12 +77,13 @@ fn answer_changes(fake: &FakeCoordinator) {
         Ok(written(vec![answers::decision()]))
     });
     let mut unblocks = 0;
-    fake.answer("Unblock", move |()| {
+    fake.answer("Unblock", move |request: UnblockRequest| {
         unblocks += 1;
         if unblocks == 3 {
             return Err(GrpcStatus::not_found("the decision has already ended"));
         }
-        Ok(written(vec![answers::decision()]))
+        let decisions = vec![answers::decision(); 1 + request.also.len()];
+        Ok(WriteResponse { total: Some(decisions.len() as u64), ..written(decisions) })
     });
     fake.answer("Import", import);
     fake.answer("ImportAllowlist", |request: ImportAllowlistRequest| {

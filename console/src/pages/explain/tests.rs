@@ -28,6 +28,7 @@ fn decision(change: impl FnOnce(&mut v1::ExplainedDecision)) -> v1::Explanation 
         decision: Some(decision),
         active: true,
         hosts: vec![host("web-1", true), host("web-2", false)],
+        changed_at: Some(AT),
         ..v1::ExplainedDecision::default()
     };
     change(&mut explained);

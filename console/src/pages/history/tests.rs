@@ -59,11 +59,6 @@ async fn filters_reach_the_cluster_and_a_search_says_how_far_it_went() {
     for expected in ["matches so far", "Searched back to 2023-11-14 22:13:20 UTC", "Next page"] {
         assert!(page.text().contains(expected), "{expected}: {}", page.text());
     }
-    let severe = browser.get("/ui/history?severity=error").await.text();
-    assert!(
-        severe.contains("2 events") && severe.contains("Gap: "),
-        "an older coordinator does not select: {severe}"
-    );
 }
 
 #[tokio::test]

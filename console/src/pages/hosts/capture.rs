@@ -29,8 +29,6 @@ pub(super) fn card(visitor: &Visitor, sensor: &Agent, pauses: &[CapturePause]) -
             @if visitor.is_owner() { p.actions { a.button.primary href=(Change::new(Act::ResumeCapture, &sensor.id).preview_link()) { "Resume …" } } }
         } @else if !sensor.connected {
             p.empty { "Its sensor is not connected." }
-        } @else if !sensor.reads_models {
-            p.empty { "Its sensor is of an earlier release: upgrade it for models, pauses and saving packets." }
         } @else if visitor.is_owner() {
             form.filter method="post" action="/ui/hosts/packets" {
                 input type="hidden" name="name" value=(sensor.id);

@@ -29,8 +29,15 @@ async fn cluster() -> FakeCoordinator {
             agent("db-1", "sensor", |agent| {
                 let open =
                     v1::ServiceStatus { name: HOSTILE.into(), remedy: HOSTILE.into(), ..Default::default() };
-                agent.services =
-                    vec![open.clone(), v1::ServiceStatus { by_log: true, by_packets: true, ..open }];
+                agent.services = vec![
+                    open.clone(),
+                    v1::ServiceStatus {
+                        by_log: true,
+                        by_packets: true,
+                        state: v1::ServiceState::Protected.into(),
+                        ..open
+                    },
+                ];
             }),
             agent("db-1", "responder", |agent| agent.not_effective = vec![HOSTILE.into()]),
             agent("web-1", "sensor", |agent| agent.connected = false),

@@ -50,14 +50,11 @@ pub(super) async fn read(visitor: &Visitor, view: &View, range: &Range) -> Resul
         flows.rest.bytes_to_server = flows.rest.bytes_to_server.saturating_add(more.rest.bytes_to_server);
         flows.rest.bytes_to_client = flows.rest.bytes_to_client.saturating_add(more.rest.bytes_to_client);
     }
-    // The cluster does not select by protocol, and older coordinators not by either address.
+    // The cluster does not select by protocol.
+    if let Some((protocol, _)) = wanted.split_once('/') {
+        flows.conversations.retain(|row| protocol == row.protocol);
+    }
     let ip = |text: &str| text.parse::<IpAddr>().ok();
-    flows.conversations.retain(|row| {
-        let has = |prefix: Prefix| {
-            [ip(&row.source), ip(&row.destination)].into_iter().flatten().any(|ip| prefix.contains(ip))
-        };
-        address.is_none_or(has) && wanted.split_once('/').is_none_or(|(protocol, _)| protocol == row.protocol)
-    });
     flows.conversations.sort_by(|a, b| {
         let order = match column {
             "client" => ip(&a.source).cmp(&ip(&b.source)),

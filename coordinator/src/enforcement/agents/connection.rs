@@ -37,9 +37,6 @@ pub struct ConnectingAgent {
     pub address: String,
     /// The firewall backend; responders only.
     pub backend: String,
-    /// Whether a sensor reads which content it is to use.
-    pub reads_content: bool,
-    pub reads_models: bool,
     /// Identifies the process of a responder, or is 0.
     pub process: u64,
 }
@@ -70,8 +67,7 @@ impl Agents {
         agent.version = arriving.version;
         agent.address = arriving.address;
         agent.backend = arriving.backend;
-        agent.reads_models = arriving.reads_models;
-        (agent.reads_content, agent.contents) = (arriving.reads_content, None);
+        agent.contents = None;
         drop(table);
         match before {
             Some((_, token)) => token.cancel(),

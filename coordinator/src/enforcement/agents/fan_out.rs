@@ -188,7 +188,7 @@ impl Agents {
         let mut found = self.query_named(consensus, &[role], canaries.concat()).await.agents;
         let (ledger, key) = (consensus.ledger(), |id: &str| (role.name().to_owned(), id.to_owned()));
         let stays = |id: &String| {
-            found.get(&key(id)).is_some_and(|it| it.connected && (it.reads_content || role != Role::Sensor))
+            found.get(&key(id)).is_some_and(|it| it.connected)
                 && ledger.agent(role, id).is_some_and(|row| row.revoked.is_none() && row.left_at.is_none())
         };
         if canaries.iter().any(|names| names.is_empty() || !names.iter().all(stays)) {

@@ -56,8 +56,6 @@ pub(super) struct AgentState {
     pub(super) probe: Option<Probe>,
     pub(super) canary_reports: Vec<CanaryReport>,
     pub(super) known_peers: KnownPeersReport,
-    pub(super) reads_content: bool,
-    pub(super) reads_models: bool,
     /// What a sensor uses, and when it reported that.
     pub(super) contents: Option<(Instant, Vec<UsedContent>)>,
     /// The logs of a sensor's host. They are kept while it is away, so that only changes are reported as events.
@@ -113,8 +111,6 @@ impl AgentState {
             known_peers: Some(self.known_peers.clone()),
             probe: self.probe.clone(),
             contents: self.used_content().collect(),
-            reads_content: self.reads_content,
-            reads_models: self.reads_models,
             decoy: self.decoy.as_deref().cloned(),
             services: self.services.clone(),
             logs: self.logs.clone().unwrap_or_default(),

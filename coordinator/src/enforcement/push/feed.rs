@@ -130,7 +130,7 @@ impl Feed {
             }
             self.digest_due = false;
             self.deltas_since_digest = 0;
-            let never_block = Some(ledger.never_block().digest());
+            let never_block = ledger.never_block().digest();
             return NextPush::Digest(Digest { revision: at, entries: ledger.digest(), never_block });
         }
         match source.changes_after(at) {

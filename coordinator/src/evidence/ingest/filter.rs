@@ -169,9 +169,6 @@ mod tests {
             log_hosts: vec![],
             interfaces: vec![],
             conditions: std::collections::BTreeSet::new(),
-            reads_content: false,
-            reads_honeytokens: false,
-            reads_models: false,
         }
     }
 

@@ -6,8 +6,8 @@ use netguard_proto::v1;
 
 impl From<SensorContent> for v1::SensorContent {
     fn from(content: SensorContent) -> Self {
-        let SensorContent { sensor, used, reads_content } = content;
-        Self { sensor, used: used.map(Into::into), reads_content }
+        let SensorContent { sensor, used } = content;
+        Self { sensor, used: used.map(Into::into), reads_content: true }
     }
 }
 

@@ -11,12 +11,7 @@ use netguard_proto::{peer::SampleCounts, v1};
 
 const SHOWN_DAYS: u64 = 28;
 
-pub(super) fn overview(
-    ledger: &Ledger,
-    counts: &SampleCounts,
-    sensors_without_models: Vec<String>,
-    now: Timestamp,
-) -> v1::ListModelsResponse {
+pub(super) fn overview(ledger: &Ledger, counts: &SampleCounts, now: Timestamp) -> v1::ListModelsResponse {
     let (models, progress, today) = (ledger.models(), progress_of(counts), Quality::day_of(now));
     let state = match (models.active(), models.on_trial()) {
         _ if models.is_off => "off",
@@ -48,7 +43,7 @@ pub(super) fn overview(
         }),
         versions: models.versions.values().rev().cloned().map(version).collect(),
         drift: models.drift.clone().map(drift),
-        sensors_without_models,
+        sensors_without_models: Vec::new(),
         history: days.skip_while(|day| day.windows == 0 && day.alerts == 0).collect(),
     }
 }

@@ -90,7 +90,7 @@ pub struct NotEffectiveEvent {
 /// A decision that a host does not enforce.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IneffectiveDecision {
-    /// Older responders do not send it.
+    /// Missing in events that early releases have stored.
     #[serde(default, with = "as_text::optional")]
     pub id: Option<DecisionId>,
     pub verb: Verb,

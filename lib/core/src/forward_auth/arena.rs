@@ -50,11 +50,6 @@ impl<T: Copy> Arena<T> {
         &mut self.blocks[(index >> BLOCK_BITS) as usize][index as usize & (BLOCK - 1)]
     }
 
-    /// Returns the memory in use, in bytes.
-    pub(super) fn memory_bytes(&self) -> usize {
-        self.blocks.len() * BLOCK * size_of::<T>() + self.free.capacity() * size_of::<u32>()
-    }
-
     /// Returns the number of stored values.
     pub(super) fn len(&self) -> usize {
         let allocated = self.blocks.last().map_or(0, |last| (self.blocks.len() - 1) * BLOCK + last.len());

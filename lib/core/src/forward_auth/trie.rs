@@ -90,10 +90,6 @@ impl<K: Bits> Trie<K> {
         self.values.len()
     }
 
-    pub(super) fn memory_bytes(&self) -> usize {
-        self.nodes.memory_bytes() + self.values.memory_bytes()
-    }
-
     fn linked_node(&self, (parent, side): Link) -> u32 {
         if parent == NO_INDEX { self.root } else { self.nodes.at(parent).children[side] }
     }

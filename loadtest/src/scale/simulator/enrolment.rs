@@ -1,7 +1,7 @@
 //! Enrols the agents of a simulator, or takes their files from an earlier run.
 
 use super::{Simulator, directory};
-use crate::{fleet::admin_client::AdminClient, scale::records::host_address};
+use crate::scale::records::host_address;
 use anyhow::{Context, ensure};
 use netguard_client::{
     backoff::Backoff,
@@ -17,7 +17,7 @@ const AT_ONCE: usize = 16;
 /// A busy cluster refuses some attempts.
 const ATTEMPTS: u32 = 30;
 
-pub(super) async fn enrol_all(simulator: Rc<Simulator>, token: Option<String>) -> anyhow::Result<()> {
+pub(super) async fn enrol_all(simulator: Rc<Simulator>, token: String) -> anyhow::Result<()> {
     let archive = format!("simulators/{}.tar", simulator.args.index);
     let tar = |action: &str| {
         ensure!(
@@ -30,18 +30,17 @@ pub(super) async fn enrol_all(simulator: Rc<Simulator>, token: Option<String>) -
     if is_cached {
         tar("-xf")?;
     }
-    let admin = AdminClient::new(Path::new("owner"), &simulator.args.coordinators)?;
     let mut lanes = JoinSet::new();
     for lane in 0..AT_ONCE {
-        let (simulator, admin, token) = (simulator.clone(), admin.clone(), token.clone());
+        let (simulator, token) = (simulator.clone(), token.clone());
         lanes.spawn_local(async move {
             let servers = simulator.args.coordinators.iter().cycle().skip(lane);
             for (&host, server) in simulator.hosts.iter().skip(lane).step_by(AT_ONCE).zip(servers) {
                 for role in [Role::Sensor, Role::Responder] {
-                    let identity = match &token {
-                        _ if is_cached => Identity::load(&directory(host, role))?,
-                        Some(token) => enrol(server, token, host, role).await?,
-                        None => enrol(server, &admin.token(role.name(), "").await?, host, role).await?,
+                    let identity = if is_cached {
+                        Identity::load(&directory(host, role))?
+                    } else {
+                        enrol(server, &token, host, role).await?
                     };
                     simulator.enrolled.borrow_mut().push((host, role, identity));
                     simulator.progress.borrow_mut().enrolled += 1;

@@ -145,7 +145,7 @@ impl Responder {
                 assert_eq!(digest.revision, self.revision);
                 let digest = convert::Digest::try_from(digest).unwrap();
                 assert_eq!(digest.entries, self.digest());
-                assert_eq!(digest.never_block, Some(self.never_block.digest()));
+                assert_eq!(digest.never_block, self.never_block.digest());
                 self.digests += 1;
             }
         }

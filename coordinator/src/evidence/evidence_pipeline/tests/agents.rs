@@ -53,9 +53,6 @@ pub(super) fn hello(id: &str) -> Hello {
         log_hosts: vec![],
         interfaces: vec!["eth0".into()],
         conditions: BTreeSet::new(),
-        reads_content: false,
-        reads_honeytokens: false,
-        reads_models: false,
     }
 }
 
@@ -130,21 +127,9 @@ impl Sensor {
         loop {
             match self.next().await.unwrap().expect("the stream continues") {
                 sensor_instruction::Of::Acknowledged(acknowledged) if acknowledged >= sequence => return,
-                sensor_instruction::Of::Acknowledged(_)
-                | sensor_instruction::Of::FlowBudget(_)
-                | sensor_instruction::Of::Settings(_) => {}
                 sensor_instruction::Of::Resend(_) => self.resends += 1,
-                other @ (sensor_instruction::Of::Honeytokens(_)
-                | sensor_instruction::Of::Decoy(_)
-                | sensor_instruction::Of::Learning(_)
-                | sensor_instruction::Of::Standing(_)
-                | sensor_instruction::Of::PausedFor(_)
-                | sensor_instruction::Of::Credit(_)
-                | sensor_instruction::Of::Packets(_)) => {
-                    panic!("not announced: {other:?}")
-                }
                 sensor_instruction::Of::Decided(sequence) => self.decided.push(sequence),
-                sensor_instruction::Of::Content(_) => {}
+                _ => {}
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Content for sensors: its bytes on all coordinators, and its trial by canaries.
 
 use super::{
-    agents::{Sensor, hello, identified},
+    agents::{Sensor, identified},
     cluster::{Cluster, until},
 };
 use netguard_core::{
@@ -12,9 +12,8 @@ use netguard_core::{
 };
 use netguard_daemon::blobs::BlobId;
 use netguard_ledger::{Command, ContentCommand, ContentState};
-use netguard_proto::{
-    convert::Hello,
-    v1::{self, content_service_client::ContentServiceClient, sensor_instruction, sensor_message},
+use netguard_proto::v1::{
+    self, content_service_client::ContentServiceClient, sensor_instruction, sensor_message,
 };
 use tokio::sync::mpsc;
 use tonic::Code;
@@ -135,8 +134,7 @@ impl Sensor {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stream_ends_after_its_sensor_has_sent_everything() {
     let cluster = Cluster::of_three().await;
-    let hello = Hello { reads_content: true, ..hello("s1") };
-    let mut sensor = Sensor::connect_as(&cluster, 1, "sensor/s1", hello).await;
+    let mut sensor = Sensor::connect(&cluster, 1, "s1").await;
     sensor.until_wanted(0).await;
     // Without its only sender, the sensor's half of the stream ends.
     sensor.sender = mpsc::channel(1).0;
@@ -164,8 +162,7 @@ async fn a_version_is_given_to_all_sensors_after_its_canary_used_it_and_withdraw
     for n in 0..2 {
         let id = format!("s{n}");
         cluster.enrol_as(Role::Sensor, &id).await;
-        let hello = Hello { reads_content: true, ..hello(&id) };
-        let mut sensor = Sensor::connect_as(&cluster, n + 1, &format!("sensor/{id}"), hello).await;
+        let mut sensor = Sensor::connect(&cluster, n + 1, &id).await;
         sensor.until_wanted(0).await;
         sensors.push(sensor);
     }

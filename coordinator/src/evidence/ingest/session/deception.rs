@@ -47,7 +47,6 @@ impl SensorSession {
             {
                 record.counters.add(Fact::Member, 1);
             }
-            // This also keeps the kind out of a cluster whose older coordinators do not know it.
             if record.counters.get(Fact::Honeytoken) > 0 && !self.shared.honeytokens.has_credentials() {
                 let others = record.counters.iter().filter(|(fact, _)| *fact != Fact::Honeytoken);
                 record.counters = Vec::from_iter(others).into();

@@ -54,7 +54,7 @@ pub(super) async fn open_session(
     let Some(Of::Hello(hello)) = first.and_then(|message| message.of) else {
         return Err(Status::invalid_argument("the first message must be the hello"));
     };
-    let (settled, reads_standing) = (hello.settled, hello.reads_standing);
+    let settled = hello.settled;
     let mut hello = Hello::try_from(hello)?;
     if caller.certificate.is_renamed {
         hello.sensor_id.clone_from(&caller.spiffe.id);
@@ -68,8 +68,7 @@ pub(super) async fn open_session(
         }
     })?;
     let role = caller.spiffe.role;
-    let reads_content = hello.reads_content && role == Role::Sensor;
-    let reads_models = hello.reads_models && role == Role::Sensor;
+    let is_sensor = role == Role::Sensor;
     let connection = Arc::new(shared.agents.connect(
         role,
         ConnectingAgent {
@@ -78,15 +77,13 @@ pub(super) async fn open_session(
             address: caller.remote.to_string(),
             backend: String::new(),
             process: 0,
-            reads_content,
-            reads_models,
         },
     ));
     let replaced = connection.replaced_address.as_ref();
     let detail = replaced.map(|other| format!("replaced its stream from {other}")).unwrap_or_default();
     shared.events.emit_agent(AgentEvent::Connected(describe_connection(&connection, caller, detail)));
     let mut outcomes = Outcomes::default();
-    let leak = shared.standing.leaks().get(connection.id()).copied().filter(|_| role == Role::Sensor);
+    let leak = shared.standing.leaks().get(connection.id()).copied().filter(|_| is_sensor);
     hello.conditions.extend(outcomes.show(leak, &connection));
     let conditions =
         ReportedConditions::at_hello(&hello.conditions, &connection.replace_conditions(&hello.conditions));
@@ -101,12 +98,15 @@ pub(super) async fn open_session(
     let first = v1::SensorInstruction { of, coordinators, reads_all_subjects: true, reads_logs: true };
     let _ = outbound.send(Box::new(Ok(first))).await;
     let sensor: Arc<str> = hello.sensor_id.into();
-    let content = reads_content.then(|| shared.content.announcer(sensor.clone(), reads_models));
+    let content = is_sensor.then(|| shared.content.announcer(sensor.clone()));
     let mut instructions: Vec<BoxFuture<'static, ()>> = Vec::new();
     if settled.is_none() {
         instructions.push(Box::pin(request_resends(shared.clone(), outbound.clone())));
     }
-    if reads_standing && role == Role::Sensor {
+    let digests = shared.honeytokens.digests();
+    instructions.push(Box::pin(send_changes(digests, sensor_instruction::Of::Honeytokens, outbound.clone())));
+    let capture = is_sensor.then(|| shared.capture.connect(sensor.clone(), outbound.clone()));
+    if is_sensor {
         instructions.push(Box::pin(super::instructions::send_settings(
             shared.standing.policy.subscribe(),
             sensor.clone(),
@@ -118,17 +118,6 @@ pub(super) async fn open_session(
             sensor_instruction::Of::Standing,
             outbound.clone(),
         )));
-    }
-    if hello.reads_honeytokens {
-        let digests = shared.honeytokens.digests();
-        instructions.push(Box::pin(send_changes(
-            digests,
-            sensor_instruction::Of::Honeytokens,
-            outbound.clone(),
-        )));
-    }
-    let capture = reads_models.then(|| shared.capture.connect(sensor.clone(), outbound.clone()));
-    if reads_models {
         let learning = shared.samples.instruction();
         instructions.push(Box::pin(send_changes(
             learning,
