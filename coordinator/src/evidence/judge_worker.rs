@@ -4,6 +4,7 @@
 //! time while others wait; a proposal is repeated with the same request id until the ledger has responded or a deadline
 //! has passed, also when the leader changes; nothing here enforces a decision.
 
+mod attacked_pods;
 mod contact_limit;
 mod copies;
 mod evidence_task;

@@ -26,7 +26,7 @@ pub use dates::error_log_time;
 pub use facts::{LineContext, LogFact, LogFacts, LogFinding, is_login_page};
 use netguard_core::logs::{KnownLine, LoggedRequest, Login, LoginMessage, LoginMethod, Program};
 pub(crate) use proxies::POSSIBLE_USER;
-pub use proxies::format_remedy;
+pub use proxies::{format_remedy, upstream::upstream_of};
 pub use reader::{LogReader, read_line, writers_of};
 pub use services::service_log_time;
 pub use syslog::{LocalClock, SyslogMessage};

@@ -132,6 +132,7 @@ impl<'a> Census<'a> {
             threshold_at: case.record.last_packet,
             service: case.record.attacked,
             behaviour: None,
+            served_by: Vec::new(),
         })
     }
 }

@@ -157,6 +157,7 @@ impl Finding {
             threshold_at: case.record.last_packet,
             service: case.record.attacked,
             behaviour: None,
+            served_by: Vec::new(),
         }
     }
 }

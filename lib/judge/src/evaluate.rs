@@ -342,6 +342,7 @@ pub(super) fn propose(
         service: key.address().and_then(|_| attacked_service(leading, state, case.record, case.arrival.now)),
         score: assessment.score.clone(),
         behaviour: (behaviour != Behaviour::default()).then(|| Box::new(behaviour)),
+        served_by: state.rare().logs.served_by(),
     })
 }
 

@@ -5,7 +5,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeSet, fmt::Write as _};
+use std::{collections::BTreeSet, fmt::Write as _, net::IpAddr};
 
 /// Number of notes about a subject. An attack on the whole fleet is named by the logs of some hosts.
 const MAX_NOTES: usize = 8;
@@ -90,6 +90,11 @@ impl LogNotes {
         all.into_iter().filter(|workload| !workload.is_empty()).collect()
     }
 
+    /// Returns the addresses of the pods that served the subject, and when, the latest one first.
+    pub(super) fn served_by(&self) -> Vec<(IpAddr, Timestamp)> {
+        self.read().iter().rev().filter_map(|note| Some((note.summary.served_by?, note.at))).collect()
+    }
+
     /// Names the accounts in the samples, by which people search decisions. Names with unusual characters are left out.
     pub(super) fn accounts(&self) -> String {
         let notes = self.read();
@@ -143,6 +148,7 @@ mod tests {
         record.add_log(LogSummary {
             log: log.into(),
             workload: Box::default(),
+            served_by: None,
             rule: "refused_login".into(),
             lines,
             last: AT,

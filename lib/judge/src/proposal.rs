@@ -7,7 +7,7 @@ use netguard_core::{
     time::Timestamp,
     trace::TraceParent,
 };
-use std::{sync::Arc, time::Duration};
+use std::{net::IpAddr, sync::Arc, time::Duration};
 
 /// Maximum number of batches that a proposal names: enough to start an investigation, even of a slow scan with many
 /// batches.
@@ -50,6 +50,8 @@ pub struct Proposal {
     /// The service that a source attacked, according to the strongest kind.
     pub service: Option<ServicePort>,
     pub behaviour: Option<Box<Behaviour>>,
+    /// The addresses of the pods that served the source, and when, the latest one first.
+    pub served_by: Vec<(IpAddr, Timestamp)>,
 }
 
 impl Proposal {

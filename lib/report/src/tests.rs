@@ -66,6 +66,7 @@ impl Made {
             techniques: Vec::new(),
             traits: Vec::new(),
             workloads: Vec::new(),
+            attacked_pods: Vec::new(),
             had_successes: false,
             own_until: None,
             has_holes: false,

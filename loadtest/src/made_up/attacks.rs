@@ -113,6 +113,7 @@ impl Attack {
         let log = |log: &str, fact: Fact, sample: &str| LogSummary {
             log: log.into(),
             workload: Box::default(),
+            served_by: None,
             rule: fact.name().into(),
             lines: count,
             last: at,

@@ -224,6 +224,9 @@ impl TryFrom<v1::LogSummary> for LogSummary {
             lines: wire.lines,
             last: known_time("log.last", wire.last)?,
             workload: short_text("log.workload", wire.workload, Self::MAX_WORKLOAD_BYTES)?.into(),
+            served_by: (!wire.served_by.is_empty())
+                .then(|| address("log.served_by", &wire.served_by))
+                .transpose()?,
             samples: Vec::new(),
         };
         for sample in wire.samples {
@@ -240,6 +243,7 @@ impl From<LogSummary> for v1::LogSummary {
             rule: summary.rule.into(),
             lines: summary.lines,
             workload: summary.workload.into(),
+            served_by: summary.served_by.map(address_bytes).unwrap_or_default(),
             last: summary.last.as_micros(),
             samples: summary.samples.into_iter().map(Into::into).collect(),
         }

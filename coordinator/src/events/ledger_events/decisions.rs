@@ -22,6 +22,7 @@ pub(super) fn proposed(proposed: &Decision, outcome: &Outcome) -> Vec<Event> {
         if let (Some(details), Some(behaviour)) = (&mut shown.details, &proposed.behaviour) {
             details.traits.clone_from(&behaviour.traits);
             details.workloads.clone_from(&behaviour.workloads);
+            details.attacked_pods.clone_from(&behaviour.attacked_pods);
             details.had_successes = behaviour.had_successes;
         }
         Event::Decision(DecisionEvent {

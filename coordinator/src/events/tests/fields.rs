@@ -24,6 +24,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("api_token", "The name of the API token."),
     ("as_name", "The name of the source's network, as its owner chose it."),
     ("asn", "The number of the source's network (autonomous system)."),
+    ("attacked_pods", "The pods of the attacked workloads that served the source, as `NAMESPACE/NAME`."),
     ("attempts", "Number of attempts to enrol or to sign in."),
     ("automatic_decisions", "What happens to automatic decisions now."),
     ("bouncer", "The bouncer's name."),
@@ -177,5 +178,8 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("voters", "Ids of the coordinators that have a vote."),
     ("what", "What the event is about, in words."),
     ("why", "The reason, in words."),
-    ("workloads", "The attacked pods as `NAMESPACE/WORKLOAD`, and containers, by their logs."),
+    (
+        "workloads",
+        "The attacked workloads as `NAMESPACE/WORKLOAD`, also behind an ingress controller, and containers.",
+    ),
 ];

@@ -96,6 +96,7 @@ pub(super) fn decision(id: u128, source: &str, proof: Proof) -> Decision {
                 had_successes: true,
                 techniques: Vec::new(),
                 workloads: vec!["shop/web".into()],
+                attacked_pods: vec!["shop/web-7d9f8c6b5-x2x4z".into()],
             })
         }),
     }

@@ -89,6 +89,7 @@ pub(super) mod tests {
             threshold_at: NOW,
             service: None,
             behaviour: None,
+            served_by: Vec::new(),
             witness: None,
         }
     }

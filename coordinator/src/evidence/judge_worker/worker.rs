@@ -1,7 +1,7 @@
 //! The thread that owns the judge.
 
 use super::{
-    JudgeCommand, JudgeQuery, contact_limit::ContactLimit, evidence_task::EvidenceTask,
+    JudgeCommand, JudgeQuery, attacked_pods, contact_limit::ContactLimit, evidence_task::EvidenceTask,
     fair_queue::FairQueue, lifted, proposals::ProposalQueue, single_sensor_limit::SingleSensorLimit,
 };
 use crate::{
@@ -343,6 +343,9 @@ impl JudgeThread {
             (self.sensor_count.recent_maximum() + usize::from(proposal.proof == Proof::Decoy), judges);
         let over_limit = self.single_sensor_limit.check(&proposal, ledger.policy(), fleet, now());
         proposal.simulated_because = proposal.simulated_because.or(over_limit);
+        let attacked = attacked_pods::find(&proposal, &self.cluster_map.borrow());
+        attacked_pods::name_in_proposal(&attacked, &mut proposal, ledger.version());
+        attacked_pods::name_in_span(&attacked, span);
         proposal.trace = TraceParent::parse(&span.traceparent());
         let batches = std::mem::take(&mut proposal.batches);
         if let Err(proposal) = self.proposals.submit(proposal) {

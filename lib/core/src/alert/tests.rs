@@ -50,6 +50,7 @@ fn blocked(second: u64, source: u32, kind: &str, sensors: &[&str], extended: boo
         techniques: Vec::new(),
         traits: Vec::new(),
         workloads: Vec::new(),
+        attacked_pods: Vec::new(),
         had_successes: false,
         own_until: None,
         has_holes: false,

@@ -28,6 +28,8 @@ pub struct Behaviour {
     pub is_user: bool,
     /// Whether the source is a user or a visitor. Only a proposal and its event have it.
     pub had_successes: bool,
+    /// The attacked pods as `NAMESPACE/NAME`. Only a proposal and its event have them.
+    pub attacked_pods: Vec<String>,
 }
 
 impl Behaviour {

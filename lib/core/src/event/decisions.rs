@@ -63,6 +63,9 @@ pub struct DecisionDetails {
     /// The attacked pods as `NAMESPACE/WORKLOAD`, and containers. Only the events of proposals have them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub workloads: Vec<String>,
+    /// The pods of these workloads that served the source, as `NAMESPACE/NAME`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub attacked_pods: Vec<String>,
     /// Until when a detector, a decoy or an admin wants a block that a feed or an import claims too.
     #[serde(default, with = "as_text::optional", skip_serializing_if = "Option::is_none")]
     pub own_until: Option<Timestamp>,
@@ -142,6 +145,7 @@ impl From<&Decision> for EventDecision {
             techniques: decision.technique_ids().into_iter().map(Into::into).collect(),
             traits: decision.behaviour.iter().flat_map(|behaviour| &behaviour.traits).cloned().collect(),
             workloads: decision.behaviour.iter().flat_map(|it| &it.workloads).cloned().collect(),
+            attacked_pods: decision.behaviour.iter().flat_map(|it| &it.attacked_pods).cloned().collect(),
             own_until: None,
             has_holes: false,
             had_successes: decision.behaviour.as_ref().is_some_and(|it| it.had_successes),

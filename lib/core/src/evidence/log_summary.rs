@@ -2,6 +2,7 @@
 
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
+use std::net::IpAddr;
 
 /// What the lines of one log say about a subject, to explain a decision to people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +20,9 @@ pub struct LogSummary {
     /// `NAMESPACE/WORKLOAD` of the pod that wrote the log, or the name of its container. Empty for other logs.
     #[serde(default)]
     pub workload: Box<str>,
+    /// For the log of a pod: the address of the pod that served the last request, also behind an ingress controller.
+    #[serde(default)]
+    pub served_by: Option<IpAddr>,
 }
 
 impl LogSummary {
@@ -46,7 +50,7 @@ impl LogSummary {
     /// Adds the lines of `other`, which must be about the same log and rule.
     pub fn merge(&mut self, other: &Self) {
         self.lines = self.lines.saturating_add(other.lines);
-        self.last = self.last.max(other.last);
+        (self.last, self.served_by) = (self.last, self.served_by).max((other.last, other.served_by));
         if other.workload > self.workload {
             self.workload.clone_from(&other.workload);
         }
@@ -68,6 +72,7 @@ mod tests {
                 let mut summary = LogSummary {
                     log: "journal".into(),
                     workload: Box::default(),
+                    served_by: None,
                     rule: format!("rule-{rule}").into(),
                     lines: 1,
                     last: at,
@@ -100,6 +105,7 @@ mod tests {
         let mut summary = LogSummary {
             log: "journal".into(),
             workload: Box::default(),
+            served_by: None,
             rule: "refused_login".into(),
             lines: 1,
             last: Timestamp::default(),

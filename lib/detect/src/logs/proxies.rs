@@ -6,6 +6,7 @@ pub(super) mod haproxy;
 #[cfg(test)]
 mod tests;
 pub(super) mod traefik;
+pub(super) mod upstream;
 
 use super::{
     LoggedRequest, Program,

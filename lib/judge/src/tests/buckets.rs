@@ -124,6 +124,7 @@ fn an_explanation_says_later_too_that_an_unsure_rule_decides_nothing_by_itself()
     let summary = LogSummary {
         log: "journal".into(),
         workload: Box::default(),
+        served_by: None,
         rule: RULE.into(),
         lines: 1,
         last: at(0),

@@ -207,7 +207,7 @@ prop_compose! {
         seen_from.into_iter().for_each(|address| record.add_seen_from(address));
         for (log, rule, lines, last, sample) in logs {
             let samples = vec![sample.into()];
-            record.add_log(LogSummary { log: log.into(), workload: Box::default(), rule: rule.into(), lines, last, samples });
+            record.add_log(LogSummary { log: log.into(), workload: Box::default(), served_by: None, rule: rule.into(), lines, last, samples });
         }
         record
     }

@@ -115,6 +115,8 @@ stored! {
         is_user: bool,
         #[since(6, absent = false)]
         had_successes: bool,
+        #[since(8, absent = Vec::new())]
+        attacked_pods: Vec<String>,
     }
 }
 

@@ -7,7 +7,7 @@ use crate::logs::{
 use netguard_core::{decision::Proof, evidence::LogSummary, subject::Subject, time::Timestamp};
 use netguard_detect::{
     logins::{Credential, Observer},
-    logs::{LogFact, LogFinding, Trust},
+    logs::{LogFact, LogFinding, Trust, upstream_of},
 };
 use std::{net::IpAddr, sync::atomic::Ordering, time::Instant};
 
@@ -16,6 +16,13 @@ fn shortened(name: &str) -> &str {
     let cut = name.len().saturating_sub(LogSummary::MAX_LOG_BYTES);
     // A character has at most four bytes.
     (cut..cut + 4).find_map(|start| name.get(start..)).unwrap_or_default()
+}
+
+/// Returns the address of the pod that served a request in the log of a pod.
+fn served_by(finding: &Finding) -> Option<IpAddr> {
+    let pod = finding.log.container().filter(|container| container.is_pod)?;
+    let upstream = finding.is_web.then(|| upstream_of(&finding.text)).flatten();
+    upstream.or(pod.addresses.first().copied())
 }
 
 impl LineJudge {
@@ -159,6 +166,7 @@ impl LineJudge {
                 rule: rule.into(),
                 lines: 1,
                 workload: log.container().map(|container| container.workload.clone()).unwrap_or_default(),
+                served_by: served_by(finding),
                 last: at.timestamp(),
                 samples: finding.sample().map(Into::into).into_iter().collect(),
             });
