@@ -29,15 +29,6 @@ impl Untrusted {
     pub fn json(&self) -> serde_json::Value {
         self.0.clone().into()
     }
-
-    /// Returns the text as a field of a CSV file (RFC 4180), in which no spreadsheet finds a formula.
-    #[must_use]
-    pub fn csv(&self) -> String {
-        let text = escape::one_line(&self.0);
-        let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']);
-        let guard = if is_formula { "'" } else { "" };
-        format!("\"{guard}{}\"", text.replace('"', "\"\""))
-    }
 }
 
 /// Isolates the direction of the text, so that it cannot reorder what follows.
@@ -110,11 +101,5 @@ mod tests {
         assert!(!Untrusted::from("ä".repeat(200)).html().into_string().contains('…'));
         assert!(!sentence(&"ä".repeat(1_000)).into_string().contains('…'));
         assert!(sentence(&"ä".repeat(1_001)).into_string().ends_with("… (1001 characters)"));
-    }
-
-    #[test]
-    fn a_spreadsheet_finds_no_formula() {
-        assert_eq!(Untrusted::from("=cmd|' /C calc'!A0").csv(), "\"'=cmd|' /C calc'!A0\"");
-        assert_eq!(Untrusted::from("a \"b\",\nc").csv(), "\"a \"\"b\"\",\\nc\"");
     }
 }

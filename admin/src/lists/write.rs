@@ -6,7 +6,7 @@ use super::{
     row::Row,
 };
 use crate::escape;
-use netguard_intel::lists::cells::is_formula;
+use netguard_intel::lists::csv::{Quoting, record};
 use std::fmt::Write as _;
 
 /// Maximum timeout that ipset accepts: its kernel module counts milliseconds in 32 bits.
@@ -36,23 +36,10 @@ fn csv(rows: &[Row]) -> String {
     let mut text = "address,duration,reason,origin\n".to_owned();
     for row in rows {
         let duration = format!("{}s", row.ttl_seconds);
-        // Writing to a string cannot fail.
-        let _ =
-            writeln!(text, "{},{duration},{},{}", cell(&row.target), cell(&row.reason), cell(&row.origin));
+        text.push_str(&record(&[&row.target, &duration, &row.reason, &row.origin], Quoting::Necessary));
+        text.push('\n');
     }
     text
-}
-
-/// Formats a cell on one line, so that a spreadsheet shows it instead of computing it.
-fn cell(value: &str) -> String {
-    let value = escape::one_line(value);
-    if !is_formula(&value) && !value.contains([',', '"', ' ', ';']) {
-        return value.into_owned();
-    }
-    // Where `;` separates cells, as in many countries, each of these parts is a cell of its own.
-    let parts = value.split(';').map(|part| format!("{}{part}", if is_formula(part) { "'" } else { "" }));
-    let guarded = parts.collect::<Vec<_>>().join(";");
-    format!("\"{}\"", guarded.replace('"', "\"\""))
 }
 
 fn json(rows: &[Row]) -> String {

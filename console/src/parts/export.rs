@@ -1,9 +1,10 @@
 //! A list as a CSV file (RFC 4180), in which a stranger's text stays text.
 
 use super::counted;
-use crate::{problem::Problem, untrusted::Untrusted};
+use crate::problem::Problem;
 use axum::response::{IntoResponse as _, Response};
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use netguard_intel::lists::csv::{Quoting, record};
 use std::collections::HashSet;
 
 /// Most rows of a file, and the size from which it gets no more. It is made in memory, and the chart gives a console 256 MiB.
@@ -56,7 +57,7 @@ pub(super) async fn export<R: Row, Reading: Future<Output = Result<Batch<R>, Pro
                 if rows >= MAX_ROWS || file.len() >= MAX_BYTES {
                     break 'batches;
                 }
-                file.push_str(&line(row.cells()));
+                file.push_str(&line(&row.cells()));
                 rows += 1;
             }
         }
@@ -80,16 +81,15 @@ pub(super) async fn export<R: Row, Reading: Future<Output = Result<Batch<R>, Pro
     if !note.is_empty() {
         let mut cells = vec![note];
         cells.resize(R::COLUMNS.len(), String::new());
-        file.push_str(&line(cells));
+        file.push_str(&line(&cells));
     }
     let name = format!("attachment; filename=\"netguard-{}.csv\"", R::LIST);
     Ok(([(CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()), (CONTENT_DISPOSITION, name)], file)
         .into_response())
 }
 
-fn line(cells: Vec<String>) -> String {
-    let fields: Vec<String> = cells.into_iter().map(|cell| Untrusted::from(cell).csv()).collect();
-    format!("{}\r\n", fields.join(","))
+fn line(cells: &[String]) -> String {
+    format!("{}\r\n", record(cells, Quoting::All))
 }
 
 #[cfg(test)]

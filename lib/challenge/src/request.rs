@@ -1,5 +1,7 @@
 //! A visitor's request, as a reverse proxy describes it.
 
+use percent_encoding::percent_decode_str;
+
 /// Most cookies of one name that are checked, at a hash each.
 const MAX_COOKIES: usize = 3;
 
@@ -50,19 +52,14 @@ impl<'a> Request<'a> {
 
     /// Returns the path with its escapes decoded, and without empty segments and those of one dot.
     pub(crate) fn path(&self) -> String {
-        let (mut rest, mut decoded) =
-            (self.target.split('?').next().unwrap_or_default().as_bytes(), Vec::new());
-        while let Some((&first, after)) = rest.split_first() {
-            let escaped = after.split_at_checked(2).filter(|_| first == b'%').and_then(|(digits, after)| {
-                Some((u8::from_str_radix(str::from_utf8(digits).ok()?, 16).ok()?, after))
-            });
-            let (byte, after) = escaped.unwrap_or((first, after));
+        let path = self.target.split('?').next().unwrap_or_default();
+        let mut decoded = Vec::new();
+        for byte in percent_decode_str(path) {
             match (byte, decoded.as_slice()) {
                 (b'/', [.., b'/']) => {}
                 (b'/', [.., b'/', b'.']) => drop(decoded.pop()),
                 _ => decoded.push(byte),
             }
-            rest = after;
         }
         String::from_utf8_lossy(&decoded).into_owned()
     }

@@ -46,6 +46,7 @@ pub mod location;
 pub mod logs;
 pub mod net;
 pub mod output;
+pub mod percent;
 pub mod plan;
 pub mod policy;
 pub mod rate;

@@ -7,11 +7,14 @@ use crate::{
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use netguard_core::feed::{FeedSettings, Provider};
 use netguard_daemon::config::read_group_secret;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::{Url, header::HeaderValue};
 use std::path::Path;
 
 /// Shorter secrets would be found in other words.
 const MIN_HIDDEN: usize = 4;
+/// All but the unreserved characters of RFC 3986.
+const ESCAPED_IN_URL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 #[derive(Clone, Default)]
 pub(crate) struct Credential {
@@ -54,11 +57,7 @@ impl Credential {
         let value = HeaderValue::try_from(value).ok().filter(|_| secret.lines().count() == 1);
         let mut value = value.ok_or_else(|| unusable("it is empty, or has several lines"))?;
         value.set_sensitive(true);
-        let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            true => char::from(byte).to_string(),
-            false => format!("%{byte:02X}"),
-        };
-        let in_url: String = secret.bytes().map(encode).collect();
+        let in_url = utf8_percent_encode(&secret, ESCAPED_IN_URL).to_string();
         let password = secret.split_once([':', ' ']).unwrap_or_default().1.to_owned();
         let mut forms = vec![basic, in_url.clone(), secret, password];
         forms.retain(|form| form.len() >= MIN_HIDDEN);

@@ -4,6 +4,7 @@
 
 mod addresses;
 pub mod cells;
+pub mod csv;
 pub mod decode;
 pub mod durations;
 pub(crate) mod range;

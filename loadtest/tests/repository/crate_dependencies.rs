@@ -178,6 +178,7 @@ const CORE_DEPENDENCIES: &[&str] = &[
     "netguard-core",
     "netguard-suffixes",
     "netguard-suspects",
+    "percent-encoding",
     "postcard",
     "prefetch-index",
     "rpds",

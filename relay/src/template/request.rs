@@ -8,6 +8,7 @@ use minijinja::{
     value::{Value, ValueKind},
 };
 use netguard_core::escape;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
@@ -43,7 +44,7 @@ impl Syntax {
                 let quoted = Json::from(text).to_string();
                 quoted.get(1..quoted.len() - 1).unwrap_or_default().to_owned()
             }
-            Self::Form => text.bytes().map(form_byte).collect(),
+            Self::Form => utf8_percent_encode(text, NON_ALPHANUMERIC).collect(),
             Self::Xml => escape_html(text).replace('\'', "&#39;"),
             Self::Text => text.to_owned(),
             // Some servers decode `=?…?=` in headers (RFC 2047).
@@ -140,10 +141,6 @@ fn truncate(text: &str, length: usize) -> String {
 
 fn escape_html(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
-}
-
-fn form_byte(byte: u8) -> String {
-    if byte.is_ascii_alphanumeric() { char::from(byte).to_string() } else { format!("%{byte:02X}") }
 }
 
 fn from_json(json: Json) -> Value {

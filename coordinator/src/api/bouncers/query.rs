@@ -4,6 +4,7 @@ use super::names::{origin, remediation, scenario, scope};
 use netguard_core::{
     decision::{Decision, Origin, Verb},
     net::{Prefix, parse_address},
+    percent,
 };
 use netguard_ledger::BouncerScope;
 
@@ -165,20 +166,11 @@ fn lowercase_alternatives(value: &str) -> Result<Vec<String>, &'static str> {
 /// UTF-8, and control characters.
 fn decode_form_value(text: &str) -> Result<String, &'static str> {
     const INVALID_ENCODING: &str = "the query is not correctly URL-encoded";
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.bytes();
-    while let Some(byte) = rest.next() {
-        bytes.push(match byte {
-            b'+' => b' ',
-            b'%' => {
-                let mut digit =
-                    || rest.next().and_then(|byte| char::from(byte).to_digit(16)).ok_or(INVALID_ENCODING);
-                let (high, low) = (digit()?, digit()?);
-                u8::try_from(high * 16 + low).map_err(|_| INVALID_ENCODING)?
-            }
-            other => other,
-        });
+    if !percent::has_valid_escapes(text) {
+        return Err(INVALID_ENCODING);
     }
+    let mut bytes = Vec::with_capacity(text.len());
+    percent::decode_form(text.as_bytes(), &mut bytes);
     let text = String::from_utf8(bytes).map_err(|_| INVALID_ENCODING)?;
     if text.chars().any(char::is_control) { Err(INVALID_ENCODING) } else { Ok(text) }
 }

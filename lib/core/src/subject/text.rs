@@ -5,7 +5,11 @@
 //! a terminal.
 
 use super::{Service, Subject, SubjectName};
-use crate::net::{Prefix, canonical};
+use crate::{
+    net::{Prefix, canonical},
+    percent,
+};
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use std::{
     fmt,
     net::{IpAddr, SocketAddr},
@@ -37,12 +41,8 @@ impl fmt::Display for Subject {
 }
 
 fn write_name(begin: &str, name: &SubjectName, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    f.write_str(begin)?;
-    name.as_str().bytes().try_for_each(|byte| match byte {
-        b'%' => f.write_str("%25"),
-        byte if byte.is_ascii_graphic() => write!(f, "{}", char::from(byte)),
-        byte => write!(f, "%{byte:02X}"),
-    })
+    const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b'%');
+    write!(f, "{begin}{}", utf8_percent_encode(name.as_str(), ESCAPED))
 }
 
 /// A text that names no subject.
@@ -71,20 +71,11 @@ impl FromStr for Subject {
 }
 
 fn read_name(text: &str) -> Result<SubjectName, BadSubject> {
-    let (mut name, mut rest) = (Vec::with_capacity(text.len()), text.as_bytes());
-    while let Some((byte, others)) = rest.split_first() {
-        rest = others;
-        if *byte != b'%' {
-            name.push(*byte);
-            continue;
-        }
-        let (digits, others) = others.split_first_chunk::<2>().ok_or(BadSubject)?;
-        let digits = std::str::from_utf8(digits).ok().filter(|digits| !digits.starts_with('+'));
-        name.push(digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()).ok_or(BadSubject)?);
-        rest = others;
+    if !percent::has_valid_escapes(text) {
+        return Err(BadSubject);
     }
-    let name = std::str::from_utf8(&name).map_err(|_| BadSubject)?;
-    SubjectName::new(name).map_err(|_| BadSubject)
+    let name = percent_decode_str(text).decode_utf8().map_err(|_| BadSubject)?;
+    SubjectName::new(&name).map_err(|_| BadSubject)
 }
 
 impl FromStr for Service {

@@ -6,7 +6,7 @@
 
 use super::{
     AttackDetector, AttackSet, BodyFormat,
-    decoding::{decode_form, decode_json},
+    decoding::decode_json,
     is_plain,
     patterns::{DECODED, PROSE, VALUE},
     prose::{is_search, is_text},
@@ -35,7 +35,7 @@ impl AttackDetector {
             let (name, value) = field.split_at(equals);
             self.inspect_field(
                 name,
-                |buffer| decode_form(value.get(1..).unwrap_or_default(), buffer),
+                |buffer| netguard_core::percent::decode_form(value.get(1..).unwrap_or_default(), buffer),
                 attacks,
             );
         }

@@ -1,19 +1,6 @@
-//! Decodes escapes in form fields and JSON strings once, as applications do.
+//! Decodes escapes in JSON strings once, as applications do.
 
 use super::normalise::hex;
-
-/// Decodes a form value: a plus is a blank, and `%2b` a plus.
-pub(super) fn decode_form(mut text: &[u8], buffer: &mut Vec<u8>) {
-    while let Some((first, after)) = text.split_first() {
-        let escaped = match after {
-            [high, low, rest @ ..] if *first == b'%' => hex(*high, *low).map(|byte| (byte, rest)),
-            _ => None,
-        };
-        let (byte, rest) = escaped.unwrap_or((if *first == b'+' { b' ' } else { *first }, after));
-        buffer.push(byte);
-        text = rest;
-    }
-}
 
 /// Decodes a JSON string (RFC 8259 section 7). Characters beyond ASCII in `\u…` are replaced by one byte that
 /// counts as a letter.
@@ -39,18 +26,14 @@ pub(super) fn decode_json(mut text: &[u8], buffer: &mut Vec<u8>) {
 mod tests {
     use super::*;
 
-    fn decoded(decode: fn(&[u8], &mut Vec<u8>), text: &str) -> String {
+    fn decoded(text: &str) -> String {
         let mut buffer = Vec::new();
-        decode(text.as_bytes(), &mut buffer);
+        decode_json(text.as_bytes(), &mut buffer);
         String::from_utf8_lossy(&buffer).into_owned()
     }
 
     #[test]
     fn escapes_are_decoded_once() {
-        for (text, expected) in [("a+b%2Bc", "a b+c"), ("%2527", "%27"), ("100%", "100%"), ("%zz%4", "%zz%4")]
-        {
-            assert_eq!(decoded(decode_form, text), expected);
-        }
         for (text, expected) in [
             (r"a\u0027 \u003cb\u003E", "a' <b>"),
             (r#"\"\\\/"#, r#""\/"#),
@@ -59,7 +42,7 @@ mod tests {
             (r"\u00", "u00"),
             ("\\", "\\"),
         ] {
-            assert_eq!(decoded(decode_json, text), expected);
+            assert_eq!(decoded(text), expected);
         }
     }
 }

@@ -75,6 +75,9 @@ fn decode_escapes(from: &[u8], first: usize, buffer: &mut Vec<u8>) -> (bool, boo
 
 /// Decodes an escape at the beginning of the text: `%2f`, or `%u002f` of old JavaScript and IIS. Returns its
 /// byte and the rest of the text.
+///
+/// The crate `percent-encoding` neither knows the second form nor reports which bytes were escaped, and attackers use both
+/// to hide a path.
 fn decode_escape(text: &[u8]) -> Option<(u8, &[u8])> {
     match text {
         [b'%', b'u' | b'U', a, b, c, d, rest @ ..] => {

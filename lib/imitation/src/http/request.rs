@@ -116,16 +116,15 @@ fn split_url(url: &str) -> (&str, &str) {
 
 /// Returns the number of a path's components, unless it has a bad escape or leaves the root.
 fn depth(path: &str) -> Option<usize> {
-    let mut pieces = path.split('%');
-    let mut decoded = pieces.next()?.to_owned();
-    for piece in pieces {
-        let (digits, rest) = piece.split_at_checked(2)?;
-        decoded.push(u8::from_str_radix(digits, 16).ok().filter(|byte| *byte != 0)?.into());
-        decoded.push_str(rest);
+    let decoded: Vec<u8> = percent_encoding::percent_decode_str(path).collect();
+    // The library keeps a bad escape, and shortens each other one by two bytes.
+    let has_bad_escape = decoded.len() + 2 * path.matches('%').count() != path.len();
+    if has_bad_escape || path.contains("%00") {
+        return None;
     }
-    decoded.split('/').try_fold(0_usize, |depth, component| match component {
-        "" | "." => Some(depth),
-        ".." => depth.checked_sub(1),
+    decoded.split(|byte| *byte == b'/').try_fold(0_usize, |depth, component| match component {
+        b"" | b"." => Some(depth),
+        b".." => depth.checked_sub(1),
         _ => Some(depth + 1),
     })
 }

@@ -67,12 +67,7 @@ impl Request {
 
 /// Encodes a text as `application/x-www-form-urlencoded`.
 pub(super) fn form_encode(text: &str) -> String {
-    let encode_byte = |byte: u8| match byte {
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'*' => char::from(byte).to_string(),
-        b' ' => "+".to_owned(),
-        _ => format!("%{byte:02X}"),
-    };
-    text.bytes().map(encode_byte).collect()
+    form_urlencoded::byte_serialize(text.as_bytes()).collect()
 }
 
 /// Encodes a text as a JSON string.

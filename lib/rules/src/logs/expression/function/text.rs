@@ -277,30 +277,10 @@ fn path_unescape<'a>(arguments: &mut Arguments<'a>, _: &Scope<'a>) -> Outcome<'a
 
 /// Decodes the escapes of a URI. A text with an invalid escape is not changed.
 fn unescape(text: Cow<'_, str>, plus_is_blank: bool) -> Cow<'_, str> {
-    if !text.bytes().any(|byte| byte == b'%' || (plus_is_blank && byte == b'+')) {
+    let has_escapes = text.contains('%') || (plus_is_blank && text.contains('+'));
+    if !has_escapes || !netguard_core::percent::has_valid_escapes(&text) {
         return text;
     }
-    match unescaped(text.as_bytes(), plus_is_blank) {
-        Some(bytes) => Cow::Owned(String::from_utf8_lossy(&bytes).into_owned()),
-        None => text,
-    }
-}
-
-fn unescaped(text: &[u8], plus_is_blank: bool) -> Option<Vec<u8>> {
-    let digit = |digit: u8| char::from(digit).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((first, after)) = rest.split_first() {
-        rest = after;
-        bytes.push(match first {
-            b'+' if plus_is_blank => b' ',
-            b'%' => {
-                let (digits, after) = after.split_first_chunk::<2>()?;
-                rest = after;
-                (digit(digits[0])? << 4) | digit(digits[1])?
-            }
-            _ => *first,
-        });
-    }
-    Some(bytes)
+    let text = if plus_is_blank { Cow::Owned(text.replace('+', " ")) } else { text };
+    Cow::Owned(percent_encoding::percent_decode_str(&text).decode_utf8_lossy().into_owned())
 }
