@@ -2,12 +2,12 @@
 
 use super::Components;
 use crate::{
-    audit_heads, backups::Backups, caller::Sessions, deleted_nodes, departures::Departures, feeds,
-    never_block::NeverBlockPublisher,
+    audit_heads, backups::Backups, caller::Sessions, cluster_map, deleted_nodes, departures::Departures,
+    feeds, never_block::NeverBlockPublisher,
 };
 use netguard_client::known_coordinators::KnownCoordinators;
 use netguard_cluster::{
-    admission, issued_admins, kubernetes, node::Node, raft::Consensus, rotation::Rotator,
+    admission, issued_admins, kubernetes, node::Node, raft::Consensus, rotation::Rotator, wall_clock::now,
 };
 use netguard_daemon::{
     drain::Drain,
@@ -81,13 +81,15 @@ impl Components<'_> {
         let Self { config, consensus, node, ring, drain, .. } = *self;
         let Some(kubernetes) = &config.kubernetes else { return };
         // Without a client, the service for enrolment has stopped the start already.
-        if let Ok(api) = kubernetes::ApiClient::from_config(kubernetes) {
-            drain.spawn_until_drain(deleted_nodes::follow(
-                api,
-                consensus.clone(),
-                self.pipeline.agents().clone(),
-            ));
-        }
+        let Ok(client) = kubernetes::client(kubernetes) else { return };
+        let (map, agents) = (self.pipeline.cluster_map(), self.pipeline.agents());
+        drain.spawn_until_drain(netguard_kubernetes::watch(client, self.pipeline.cluster_map.clone(), now));
+        drain.spawn_until_drain(cluster_map::report_faults(
+            map.clone(),
+            agents.components().clone(),
+            node.node_id,
+        ));
+        drain.spawn_until_drain(deleted_nodes::follow(map, consensus.clone(), agents.clone()));
         drain.spawn_until_drain(kubernetes::keep_ca_published(kubernetes.clone(), ring.clone()));
         drain.spawn_until_drain(kubernetes::keep_owner_renewed(config.data_dir.clone(), node.clone()));
         drain.spawn_until_drain(kubernetes::become_member(
