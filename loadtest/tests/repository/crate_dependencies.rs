@@ -180,6 +180,7 @@ const CORE_DEPENDENCIES: &[&str] = &[
     "netguard-core",
     "netguard-suffixes",
     "netguard-suspects",
+    "percent-encoding",
     "postcard",
     "prefetch-index",
     "rpds",
