@@ -26,6 +26,7 @@ pub mod backups;
 pub mod caller;
 mod capture;
 pub mod cli;
+mod cluster_map;
 mod coalesce;
 mod conditions;
 pub mod config;

@@ -40,6 +40,7 @@ use netguard_core::{
 };
 use netguard_daemon::{budget::Budget, metrics::Metrics, ticks::Ticks};
 use netguard_intel::Locations;
+use netguard_kubernetes::ClusterMap;
 use netguard_proto::{
     MAX_MESSAGE_BYTES, convert,
     ingest::SensorServiceServer,
@@ -50,6 +51,7 @@ use netguard_proto::{
     },
 };
 use std::{path::Path, sync::Arc, time::Duration};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// How often the sensors of the cluster are counted.
@@ -71,6 +73,8 @@ pub struct EvidencePipeline {
     pub(crate) summaries: FlowSummaries,
     pub(crate) content: ContentHub,
     feed_sets: FeedSets,
+    /// Only the watches of the API server change it.
+    pub(crate) cluster_map: watch::Sender<ClusterMap>,
     pub(crate) decoys: Arc<DecoyHub>,
     honeytokens: Arc<HoneytokenHub>,
     standing: Arc<StandingHub>,
@@ -97,6 +101,7 @@ impl EvidencePipeline {
     ) -> anyhow::Result<Self> {
         let node = consensus.cluster().borrow().node_id;
         let metrics = PipelineMetrics::register(metrics);
+        let cluster_map = watch::Sender::new(ClusterMap::default());
         let agents = Agents::new(node, metrics.clone()).with_history(history.clone());
         let events = events::start(consensus.clone(), history, locations, metrics.clone(), stop.clone());
         let sensor_count = SensorCount::default();
@@ -106,7 +111,7 @@ impl EvidencePipeline {
         let judge = JudgeHandle::start(
             consensus.clone(),
             memory.judge_bytes(),
-            (sensor_count.clone(), feed_sets.clone()),
+            (sensor_count.clone(), feed_sets.clone(), cluster_map.subscribe()),
             archive,
             events.clone(),
             metrics.clone(),
@@ -152,6 +157,7 @@ impl EvidencePipeline {
             summaries,
             content,
             feed_sets,
+            cluster_map,
             memory,
             budget,
             metrics,
@@ -228,6 +234,12 @@ impl EvidencePipeline {
     #[must_use]
     pub fn feed_sets(&self) -> &FeedSets {
         &self.feed_sets
+    }
+
+    /// Returns the map of the Kubernetes cluster, which is empty elsewhere. Clone its value instead of keeping it borrowed.
+    #[must_use]
+    pub fn cluster_map(&self) -> watch::Receiver<ClusterMap> {
+        self.cluster_map.subscribe()
     }
 
     #[must_use]

@@ -1,7 +1,7 @@
 //! The thread that owns the judge.
 
 use super::{
-    JudgeCommand, JudgeQuery, contact_limit::ContactLimit, evidence_task::EvidenceTask,
+    JudgeCommand, JudgeQuery, attacked_pods, contact_limit::ContactLimit, evidence_task::EvidenceTask,
     fair_queue::FairQueue, lifted, proposals::ProposalQueue, single_sensor_limit::SingleSensorLimit,
 };
 use crate::{
@@ -18,6 +18,7 @@ use netguard_core::{
 use netguard_daemon::telemetry::{self, LateSpan, SpanKind};
 use netguard_intel::Sets;
 use netguard_judge::{self as judge, Arrival, BatchId, Judge, Proposal};
+use netguard_kubernetes::ClusterMap;
 use netguard_ledger::{Command, Ledger};
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
@@ -59,6 +60,7 @@ pub(super) struct JudgeThread {
     /// The rules of all packs in force.
     rules: watch::Receiver<RuleSet>,
     feeds: watch::Receiver<Arc<Sets>>,
+    cluster_map: watch::Receiver<ClusterMap>,
     proposals: ProposalQueue,
     single_sensor_limit: SingleSensorLimit,
     contact_limit: ContactLimit,
@@ -84,26 +86,30 @@ enum JudgeTask {
     Query(JudgeQuery),
 }
 
-/// The hosts in the current ledger.
+/// The hosts in the current ledger, and the nodes of Kubernetes, with or without a sensor.
 #[derive(Debug)]
-struct EnrolledHosts(Consensus);
+struct KnownHosts {
+    consensus: Consensus,
+    cluster_map: watch::Receiver<ClusterMap>,
+}
 
-impl judge::FleetHosts for EnrolledHosts {
+impl judge::FleetHosts for KnownHosts {
     fn has_host_within(&self, prefix: Prefix) -> bool {
-        self.0.ledger().hosts_within(prefix).next().is_some()
+        self.consensus.ledger().hosts_within(prefix).next().is_some()
+            || self.cluster_map.borrow().node_within(prefix).is_some()
     }
 }
 
-fn new_judge(consensus: &Consensus, max_bytes: usize) -> Judge {
+fn new_judge(consensus: &Consensus, cluster_map: &watch::Receiver<ClusterMap>, max_bytes: usize) -> Judge {
     let mut judge = Judge::new(rand::random()).with_max_bytes(max_bytes);
-    judge.set_hosts(Arc::new(EnrolledHosts(consensus.clone())));
+    judge.set_hosts(Arc::new(KnownHosts { consensus: consensus.clone(), cluster_map: cluster_map.clone() }));
     judge
 }
 
 impl JudgeThread {
     pub(super) fn new(
         (consensus, sensor_count, rules): (Consensus, SensorCount, watch::Receiver<RuleSet>),
-        mut feeds: watch::Receiver<Arc<Sets>>,
+        (mut feeds, cluster_map): (watch::Receiver<Arc<Sets>>, watch::Receiver<ClusterMap>),
         max_bytes: usize,
         proposals: ProposalQueue,
         events: EventHub,
@@ -112,7 +118,7 @@ impl JudgeThread {
     ) -> Self {
         feeds.mark_changed();
         Self {
-            judge: new_judge(&consensus, max_bytes),
+            judge: new_judge(&consensus, &cluster_map, max_bytes),
             max_bytes,
             held: Vec::new(),
             held_until: Instant::now() + MAX_HOLD,
@@ -121,6 +127,7 @@ impl JudgeThread {
             sensor_count,
             rules,
             feeds,
+            cluster_map,
             proposals,
             single_sensor_limit: SingleSensorLimit::default(),
             contact_limit: ContactLimit::default(),
@@ -207,7 +214,7 @@ impl JudgeThread {
     /// Replaces the judge by an empty one.
     pub(super) fn start_again(&mut self) {
         self.metrics.count_dropped("judging", "panic", 1);
-        self.judge = new_judge(&self.consensus, self.max_bytes);
+        self.judge = new_judge(&self.consensus, &self.cluster_map, self.max_bytes);
         self.followed = None;
         self.rules.mark_changed();
         self.feeds.mark_changed();
@@ -336,6 +343,9 @@ impl JudgeThread {
             (self.sensor_count.recent_maximum() + usize::from(proposal.proof == Proof::Decoy), judges);
         let over_limit = self.single_sensor_limit.check(&proposal, ledger.policy(), fleet, now());
         proposal.simulated_because = proposal.simulated_because.or(over_limit);
+        let attacked = attacked_pods::find(&proposal, &self.cluster_map.borrow());
+        attacked_pods::name_in_proposal(&attacked, &mut proposal, ledger.version());
+        attacked_pods::name_in_span(&attacked, span);
         proposal.trace = TraceParent::parse(&span.traceparent());
         let batches = std::mem::take(&mut proposal.batches);
         if let Err(proposal) = self.proposals.submit(proposal) {
