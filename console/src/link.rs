@@ -9,6 +9,11 @@ pub(crate) fn link(path: &str, parameters: &[(&str, &str)]) -> String {
     if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") }
 }
 
+/// Returns the address of the page that explains a decision or whatever `what` names.
+pub(crate) fn explain_link(what: &str) -> String {
+    link("/ui/explain", &[("what", what)])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -16,6 +16,7 @@ mod failure;
 mod fields;
 pub mod hostile;
 mod hosts;
+mod imported;
 mod input;
 mod intel;
 mod join_tokens;
@@ -238,7 +239,7 @@ fn create_join_token<I: DeserializeOwned + JsonSchema + Send + 'static>(
 
 /// Makes the operation that blocks a list.
 fn import(row: Row, make: fn(&Context, bulk::Blocks) -> Change) -> Operation {
-    Operation { answer: SchemaGenerator::subschema_for::<bulk::Imported>, ..change(row, make) }
+    Operation { answer: SchemaGenerator::subschema_for::<imported::Imported>, ..change(row, make) }
 }
 
 /// Makes an operation that creates a honeytoken.

@@ -12,6 +12,7 @@ mod list;
 mod listings;
 mod menu;
 mod missing;
+mod numbers;
 mod page;
 mod range;
 mod ranking;
@@ -21,7 +22,7 @@ mod tile;
 mod view;
 
 pub(crate) use crate::{
-    link::link,
+    link::{explain_link, link},
     moment::{Moment, format_length},
     shell::shell,
 };
@@ -36,9 +37,7 @@ pub(crate) use chart::{Bar, Chart, Daily, Series, chart, millionths};
 pub(crate) use conversations::{
     Talks, affected_peers, agent_address, central_address, count_once, data_size, host_names, recent_flows,
 };
-pub(crate) use decisions::{
-    Enforcement, attackers, attackers_and_floods, count, counted, decisions_table, explain_link,
-};
+pub(crate) use decisions::{Enforcement, attackers, attackers_and_floods, decisions_table};
 pub(crate) use export::{Batch, Row};
 pub(crate) use list::{
     Listing, MAX_SELECTED, checkbox, choices, export_link, list_page, page_links, page_of, selectable,
@@ -46,6 +45,7 @@ pub(crate) use list::{
 pub(crate) use listings::{feed_link, listings, listings_card, technique};
 pub(crate) use menu::Place;
 pub(crate) use missing::{Gap, describe_gap, find_gaps, gap, host_link, notices};
+pub(crate) use numbers::{count, counted};
 pub(crate) use page::{head, page, prose};
 pub(crate) use range::{Range, range_links};
 pub(crate) use ranking::{Rank, Ranking, ranking};

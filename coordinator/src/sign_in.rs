@@ -13,6 +13,7 @@ mod codes;
 mod error;
 mod guessing;
 pub mod oidc;
+mod password_limits;
 mod passwords;
 mod pending;
 mod refused;
@@ -21,7 +22,7 @@ mod secret;
 pub(crate) mod uses;
 
 pub(crate) use error::SignInError;
-pub(crate) use passwords::{MAX_PASSWORD_BYTES, MIN_PASSWORD_CHARS};
+pub(crate) use password_limits::{MAX_PASSWORD_BYTES, MIN_PASSWORD_CHARS};
 pub(crate) use second_factor::NewKey;
 pub(crate) use secret::{Secret, SecretKind};
 

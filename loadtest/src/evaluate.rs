@@ -9,6 +9,7 @@
 mod activity;
 mod comparison;
 mod defaults;
+mod gain;
 mod gains;
 pub(crate) mod learning;
 mod made;
@@ -27,7 +28,8 @@ mod truth;
 
 pub use comparison::{EvaluatedCapture, JudgedCapture, Outcome};
 pub use defaults::DefaultSettings;
-pub use gains::{Detector, Gain};
+pub use gain::Gain;
+pub use gains::Detector;
 pub use made::{GeneratedArgs, GeneratedResults, evaluate_generated, find_outdated_rows};
 pub use merged::{MergedResult, UnjustifiedDecision};
 pub(crate) use ordinary::ordinary_frames;
@@ -108,7 +110,7 @@ pub fn run(args: &EvaluateArgs) -> anyhow::Result<ExitCode> {
         let mut evaluation = with(false)?;
         // A pipe can be read only once.
         if args.files.iter().all(|file| file.is_file() || file.is_dir()) {
-            let defaults = DefaultSettings::of(&with(true)?);
+            let defaults = DefaultSettings::of(&with(true)?.cases);
             println!("{defaults}");
             defaults.false_alarms.iter().chain(&defaults.compromised).for_each(|line| println!("  {line}"));
             println!("\nWith `application: on`:");

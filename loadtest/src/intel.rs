@@ -6,8 +6,6 @@ mod matching;
 mod sets;
 mod sharing;
 
-pub(crate) use matching::sample_feeds;
-
 use crate::subjects::{self, Measure, Measured, Options};
 use clap::{Args, builder::PossibleValuesParser};
 use std::process::ExitCode;

@@ -34,6 +34,7 @@ pub mod made_up;
 pub mod memory;
 pub mod outputs;
 pub mod responders;
+mod sample_feeds;
 pub mod scale;
 pub mod schedules;
 pub mod shop;

@@ -39,7 +39,7 @@ pub use alerts::{
 };
 pub use content::{ContentReport, WantedContents, content_digest};
 pub use decoy::decoy_report;
-pub use enforcement::{ClusterTime, Delta, Digest, MAX_CHANGES, MAX_NEVER_BLOCK, SnapshotPart};
+pub use enforcement::{ClusterTime, Delta, Digest, MAX_NEVER_BLOCK, SnapshotPart};
 pub use enumerations::{origin, packets, proof, verb};
 pub use envoy::AuthorizationCheck;
 pub use event::severity;
@@ -51,7 +51,7 @@ pub use flows::{FlowEntry, FlowWindow, MAX_CONVERSATIONS, flow_totals, sensor_co
 pub use logs::{LogReport, MAX_SERVICE_PORTS, MAX_SERVICES};
 pub use net::{address, address_bytes, signature_text};
 pub use newer::LeftOut;
-pub use packed::{packed_delta, packed_snapshot};
+pub use packed::{MAX_CHANGES, packed_delta, packed_snapshot};
 pub use report::{Condition, Drift, NotEffective, Probe, Stopped};
 pub use rollout::{KnownPeersReport, MAX_CANARY_REPORTS};
 pub use scalar::{

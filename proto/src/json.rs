@@ -32,6 +32,7 @@ mod honeytokens;
 mod hosts;
 mod import;
 mod iso_time;
+mod location;
 mod models;
 mod outputs;
 mod people;
@@ -40,8 +41,10 @@ mod preview;
 mod quality;
 mod report;
 mod rollouts;
+mod service_list;
 mod services;
 mod status;
+mod text;
 mod tokens;
 
 pub use admins::{Admin, AdminCertificate, Admins};
@@ -73,6 +76,7 @@ pub use honeytokens::{Honeytoken, Honeytokens, NewHoneytoken};
 pub use hosts::{Host, Hosts};
 pub use import::{ImportResult, RefusedEntry};
 pub use iso_time::format_iso;
+pub use location::{Location, LocationSource};
 pub use models::{ModelDay, ModelDrift, ModelVersion, Models};
 pub use outputs::{Output, Outputs, RefusedEvent, RefusedEvents, Relay, Relays};
 pub use people::{
@@ -84,9 +88,10 @@ pub use policy::{
 };
 pub use preview::{AffectedPeers, Preview, PreviewedDecisions};
 pub use quality::{Quality, QualityMeasure, QualityRecord};
-pub use report::{ImportedList, Location, LocationSource, Ranked, Report, Step, Tally};
+pub use report::{ImportedList, Ranked, Report, Step, Tally};
 pub use rollouts::{CanaryReport, Rollout, Rollouts};
-pub use services::{HostService, ListeningService, ServiceOnHost, Services};
+pub use service_list::{ServiceOnHost, Services};
+pub use services::{HostService, ListeningService};
 pub use status::{Coordinator, Coordinators, HostLog, Status};
 pub use tokens::{NewToken, Token, Tokens};
 

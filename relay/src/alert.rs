@@ -29,7 +29,7 @@ pub use config::{ChannelConfig, HeartbeatConfig, Target, validate};
 pub(crate) use heartbeat::reach as reach_heartbeat;
 pub(crate) use reporter::test_report;
 pub use schedule::ReportInterval;
-pub use unreachable::LastMessage;
+pub(crate) use unreachable::notify_of_failed_store;
 
 use crate::{
     conditions::Conditions, coordinators::Coordinators, installation::Installation, metrics::RelayMetrics,

@@ -1,8 +1,8 @@
 //! Assembles the relay. This is the only file that depends on all its components.
 
 use crate::{
-    alert, config::RelayConfig, coordinators::Coordinators, fleet_channels, installation::Installation,
-    metrics::RelayMetrics, sender::Sender,
+    config::RelayConfig, coordinators::Coordinators, fleet_channels, installation::Installation,
+    last_message::LastMessage, metrics::RelayMetrics, sender::Sender,
 };
 use anyhow::Context as _;
 use netguard_client::{endpoints::Endpoints, enrolment::keep_renewed};
@@ -21,7 +21,7 @@ pub struct Running {
     /// Address of the listener for metrics and health checks.
     pub metrics: SocketAddr,
     pub ready: Readiness,
-    pub last_message: alert::LastMessage,
+    pub last_message: LastMessage,
 }
 
 /// Sends a test message from this process, whichever relay has the lease.
@@ -64,7 +64,7 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
         let installation = Installation::stored_in(&config.data_dir);
         installation.set_console_url(config.console_url.as_deref().unwrap_or_default());
         let last_message =
-            alert::LastMessage::new(config.clone(), (cluster.clone(), name.clone()), installation.clone());
+            LastMessage::new(config.clone(), (cluster.clone(), name.clone()), installation.clone());
         let sender = Sender {
             config: config.clone(),
             coordinators,

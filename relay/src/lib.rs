@@ -20,6 +20,7 @@ pub mod format;
 pub mod hostile;
 pub mod http;
 mod installation;
+pub mod last_message;
 mod lease;
 mod metrics;
 pub mod output;

@@ -17,7 +17,6 @@ mod webhook;
 
 pub use self::parquet::ParquetConfig;
 pub use elasticsearch::ElasticsearchConfig;
-pub(crate) use endpoint::reason;
 pub use influxdb::InfluxdbConfig;
 pub use kafka::{KafkaCompression, KafkaConfig, SaslMechanism};
 pub use otlp::OtlpConfig;
@@ -135,6 +134,18 @@ impl Outcome {
             Self::Refused(why) => Self::Refused(change(&why)),
             Self::Pause(why) => Self::Pause(change(&why)),
         }
+    }
+}
+
+/// Returns the text of an outcome without success.
+pub(crate) fn reason(outcome: Outcome) -> String {
+    match outcome {
+        Outcome::Pause(why)
+        | Outcome::Retry { why, .. }
+        | Outcome::BatchRefused(why)
+        | Outcome::Refused(why) => why,
+        Outcome::TooLarge => "the request is too large".to_owned(),
+        Outcome::Delivered | Outcome::Held => String::new(),
     }
 }
 

@@ -1,10 +1,7 @@
 //! Reads `/etc/netguard/responder.yaml`. It has only settings of this host, since the cluster decides what is
 //! enforced.
 
-use crate::{
-    backend::Treatment, decoys::DecoyEndpoints, emergency_stop::RUN_DIR, forward_auth::ForwardAuthConfig,
-    host::Management,
-};
+use crate::{backend::Treatment, decoys::DecoyEndpoints, forward_auth::ForwardAuthConfig, host::Management};
 use anyhow::Context as _;
 use netguard_core::{
     known_peers::{LOWEST_CONNECTION_AGE, MIN_CONNECTION_AGE},
@@ -21,6 +18,8 @@ use std::{
 
 /// Port of the listener for metrics and health checks.
 pub const METRICS_PORT: u16 = 9445;
+/// Directory for marks that a reboot removes.
+pub const RUN_DIR: &str = "/run/netguard";
 
 /// Where the eBPF program runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]

@@ -28,8 +28,6 @@ pub(crate) const ACCESS_FILE: &str = "access";
 pub(crate) const WITHHELD_FILE: &str = "withheld-rules";
 /// Name of the file that serves as a mark.
 const OFF_FILE: &str = "off";
-/// Directory for marks that a reboot removes.
-pub const RUN_DIR: &str = "/run/netguard";
 
 /// Sets, removes and checks the marks.
 #[derive(Debug)]

@@ -7,6 +7,7 @@ mod filters;
 mod interfaces;
 mod leaks;
 mod names;
+mod outer_links;
 mod saved_rules;
 mod surroundings;
 

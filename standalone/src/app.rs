@@ -15,7 +15,7 @@ use netguard_daemon::{BoxFuture, drain::Drain, say};
 use netguard_decoy::{app as decoy, config::Listener};
 use netguard_ledger::{Actor, Command, NEWEST_VERSION, RequestId};
 use netguard_proto::convert::Condition;
-use netguard_relay::{alert::LastMessage, app as relay, config::RelayConfig};
+use netguard_relay::{app as relay, config::RelayConfig, last_message::LastMessage};
 use netguard_responder::{app as responder, decoys::DecoyEndpoints};
 use netguard_sensor::app as sensor;
 use std::{

@@ -32,6 +32,7 @@ mod recover;
 mod remedy;
 mod restore;
 mod rights;
+mod secret_file;
 mod service;
 mod services;
 mod settings_file;

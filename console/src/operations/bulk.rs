@@ -1,11 +1,9 @@
 //! Makes or ends many decisions with one request.
 
 use super::Context;
-use netguard_proto::v1::{
-    ImportEntry, ImportRequest, ImportResponse, UnblockRequest, Verb, preview_request::Change,
-};
+use netguard_proto::v1::{ImportEntry, ImportRequest, UnblockRequest, Verb, preview_request::Change};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -28,30 +26,6 @@ pub(super) fn block(_: &Context, Blocks { prefixes, ttl_seconds, reason, throttl
         prefixes.into_iter().map(|prefix| ImportEntry { prefix, ..ImportEntry::default() }).collect();
     let verb = if throttle { Verb::Throttle } else { Verb::Block }.into();
     Change::Import(ImportRequest { entries, ttl_seconds, reason, verb, ..ImportRequest::default() })
-}
-
-/// The number of prefixes with each result.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(super) struct Imported {
-    made: u32,
-    prolonged: u32,
-    unchanged: u32,
-    refused: Vec<RefusedPrefix>,
-    revision: u64,
-}
-
-#[derive(Debug, Serialize, JsonSchema)]
-struct RefusedPrefix {
-    /// Its position in `prefixes`, from 0.
-    index: u32,
-    why: String,
-}
-
-impl From<ImportResponse> for Imported {
-    fn from(ImportResponse { made, prolonged, unchanged, refused, revision, .. }: ImportResponse) -> Self {
-        let refused = refused.into_iter().map(|it| RefusedPrefix { index: it.place, why: it.why }).collect();
-        Self { made, prolonged, unchanged, refused, revision }
-    }
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -1,6 +1,6 @@
 //! For whom an operation is carried out.
 
-use super::{Failure, bulk::Imported};
+use super::{Failure, imported::Imported};
 use crate::{credential::Credential, moment::Moment, state::Console};
 use netguard_proto::{
     change::Answer,

@@ -1,6 +1,6 @@
 //! Decisions in a table, each with a link to its explanation.
 
-use super::{Moment, attack, link, state_badge};
+use super::{Moment, attack, count, counted, explain_link, state_badge};
 use crate::untrusted::text;
 use maud::{Markup, html};
 use netguard_proto::{
@@ -17,11 +17,6 @@ impl Enforcement {
     pub(crate) fn at(&self, revision: u64) -> (usize, usize) {
         (self.0.enforcing(revision), self.0.responders as usize)
     }
-}
-
-/// Returns the address of the page that explains a decision or whatever `what` names.
-pub(crate) fn explain_link(what: &str) -> String {
-    link("/ui/explain", &[("what", what)])
 }
 
 /// Returns a table. The caption says what it lists.
@@ -87,47 +82,10 @@ pub(crate) fn attackers_and_floods(list: &Blocklist) -> String {
     }
 }
 
-/// Formats a number with thousands separators, such as "17,666".
-pub(crate) fn count(number: u64) -> String {
-    let digits = number.to_string();
-    let mut formatted = String::with_capacity(digits.len() + digits.len() / 3);
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            formatted.push(',');
-        }
-        formatted.push(digit);
-    }
-    formatted
-}
-
-/// Returns a number with its noun, such as "1 decision" or "1,200 decisions".
-pub(crate) fn counted(number: impl TryInto<u64>, noun: &str) -> String {
-    let number = number.try_into().unwrap_or(u64::MAX);
-    let (noun, plural) = match noun.strip_suffix("ry") {
-        _ if number == 1 => (noun, ""),
-        Some(stem) => (stem, "ries"),
-        None if noun.ends_with('s') => (noun, "es"),
-        None => (noun, "s"),
-    };
-    format!("{} {noun}{plural}", count(number))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use netguard_proto::v1::{Agent, HostQuery};
-
-    #[test]
-    fn numbers_have_separators() {
-        assert_eq!(
-            (counted(1_u32, "host"), counted(0_usize, "address")),
-            ("1 host".into(), "0 addresses".into())
-        );
-        assert_eq!(
-            [0, 999, 1_000, 17_666, 1_234_567].map(count),
-            ["0", "999", "1,000", "17,666", "1,234,567"]
-        );
-    }
 
     #[test]
     fn only_hosts_that_reached_its_revision_enforce_a_decision() {

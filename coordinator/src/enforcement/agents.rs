@@ -16,6 +16,7 @@ mod host_view;
 mod processes;
 mod report;
 mod reputation;
+mod scanned;
 mod state;
 mod stopped;
 

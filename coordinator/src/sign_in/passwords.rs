@@ -3,15 +3,11 @@
 //! Invariants: at most two passwords are hashed at the same time, each with 19 MiB of memory. Unknown browsers share one of these slots,
 //! so that they never delay people with a known browser. Checking a name without a password takes as long as checking a wrong password.
 
-use super::error::SignInError;
+use super::{MAX_PASSWORD_BYTES, MIN_PASSWORD_CHARS, error::SignInError};
 use argon2::{Argon2, PasswordHash, PasswordHasher as _, PasswordVerifier as _};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::Semaphore;
 
-/// The shortest password, in characters, as NIST SP 800-63B recommends at least 8 and no other rules.
-pub(crate) const MIN_PASSWORD_CHARS: usize = 12;
-/// The longest one, in bytes. It is checked before the password is hashed.
-pub(crate) const MAX_PASSWORD_BYTES: usize = 1_024;
 /// Maximum number of waiting attempts, each of which takes about 30 ms. It is below the number of simultaneous calls of a console, so
 /// that the others are answered at once.
 const MAX_WAITING: usize = 16;

@@ -13,6 +13,7 @@
 //! * [`standing`]: logins and requests → what each address did well
 //! * [`honeytokens`]: transactions and lines → uses of planted secrets
 
+mod account_name;
 pub mod application;
 pub mod baseline;
 pub mod conversations;
@@ -25,7 +26,9 @@ pub mod listed;
 pub mod logins;
 pub mod logs;
 pub mod memory;
+mod observer;
 pub mod outbound;
+mod pace;
 pub mod packet;
 pub mod standing;
 pub mod web;

@@ -8,17 +8,15 @@ mod entries;
 mod event;
 mod evidence;
 mod guesses;
-mod pace;
 mod refusals;
 mod service;
 #[cfg(test)]
 mod tests;
 mod websites;
 
-pub(crate) use event::stored_digest;
-pub use event::{AccountName, Credential, LoginEvent, Observer, Outcome};
+pub use crate::{account_name::AccountName, observer::Observer};
+pub use event::{Credential, LoginEvent, Outcome};
 pub use evidence::LoginEvidence;
-pub(crate) use pace::Allowance;
 pub use refusals::Refusals;
 pub use service::LoginService;
 pub use websites::WebRefusal;

@@ -1,7 +1,7 @@
 //! Makes one set of the documents of a feed: guards each entry, counts what is refused, and keeps the limits.
 
 use crate::{
-    Day, Exceptions, Guard, Indicator, IndicatorSet, Label, Rating, UnreadableList,
+    Day, Exceptions, Guard, Indicator, IndicatorSet, Label, Rating, ReadFeed, UnreadableList,
     formats::{self, Syntax},
     guard::{Checks, NO_NETWORK, OURS, SINGLE_LABEL, UNREADABLE},
     reader::{Context, Details, EXAMPLES, Reader, Sink},
@@ -14,15 +14,6 @@ use netguard_core::{
     time::Timestamp,
 };
 use std::{collections::HashSet, fmt, hash::BuildHasher as _, time::Duration};
-
-/// What a feed lists.
-#[derive(Debug, Clone)]
-pub struct ReadFeed {
-    /// Whether its action is `list`.
-    pub is_list: bool,
-    pub set: IndicatorSet,
-    pub summary: FeedSummary,
-}
 
 /// Reads a feed that is one document. Refused entries are no error.
 pub fn read_feed(

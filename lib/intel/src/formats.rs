@@ -14,6 +14,7 @@ mod nft;
 mod pattern;
 mod record;
 mod rules;
+mod set_exceptions;
 mod stix;
 mod table;
 mod text;

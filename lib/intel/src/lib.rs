@@ -10,6 +10,7 @@
 pub mod campaigns;
 mod catalogue;
 mod exceptions;
+mod feed_contents;
 mod feed_reader;
 mod formats;
 mod guard;
@@ -27,7 +28,8 @@ mod value;
 
 pub use catalogue::{CATALOGUE, KnownFeed};
 pub use exceptions::Exceptions;
-pub use feed_reader::{FeedReader, ReadFeed, read_feed};
+pub use feed_contents::ReadFeed;
+pub use feed_reader::{FeedReader, read_feed};
 pub use guard::{Guard, why_held};
 pub use indicator::{Day, Indicator, Label};
 pub use locations::{Geoip, LocationSource, Locations, NO_DATABASE, Unreadable, made_up};

@@ -1,6 +1,6 @@
 //! What sensors find with their default settings, which parse no payloads.
 
-use super::{Evaluation, Outcome};
+use super::{EvaluatedCapture, Outcome};
 use serde::Serialize;
 use std::fmt;
 
@@ -26,14 +26,11 @@ pub struct Infections {
 }
 
 impl DefaultSettings {
-    pub(super) fn of(evaluation: &Evaluation) -> Self {
-        let with = |outcome| evaluation.cases.iter().filter(move |case| case.outcome == Some(outcome));
-        let alarmed = evaluation
-            .cases
-            .iter()
-            .filter(|case| case.outcome == Some(Outcome::Alarmed) || case.wrong_sources > 0);
-        let infected = evaluation
-            .cases
+    pub(super) fn of(cases: &[EvaluatedCapture]) -> Self {
+        let with = |outcome| cases.iter().filter(move |case| case.outcome == Some(outcome));
+        let alarmed =
+            cases.iter().filter(|case| case.outcome == Some(Outcome::Alarmed) || case.wrong_sources > 0);
+        let infected = cases
             .iter()
             .filter(|case| case.outcome.is_none() || case.kinds.contains(&netguard_core::kind::Kind::Beacon));
         let mut infections = Infections::default();

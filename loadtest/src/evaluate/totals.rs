@@ -2,7 +2,7 @@
 
 use super::{
     comparison::{EvaluatedCapture, Outcome},
-    gains::Gain,
+    gain::Gain,
     merged::MergedResult,
     ordinary::OrdinaryTrafficResult,
     quality::{self, QualityFigure},

@@ -7,11 +7,12 @@ use crate::{
         mix::{Mix, MixKind},
     },
     evaluate::{Truth, TruthLabel},
+    sample_feeds::sample_feeds,
 };
 use anyhow::Context as _;
 use netguard_core::{feed::FeedSettings, net::Prefix, policy::Policy, trace::TraceParent};
 use netguard_detect::{application::ApplicationLimits, evidence::MonitoredNetworks};
-use netguard_intel::{Guard, Indicator, IndicatorSet, Label, NamedSet, Rating, Sets, read_feed};
+use netguard_intel::{Indicator, IndicatorSet, Label, NamedSet, Rating, Sets};
 use netguard_judge::{Arrival, Fleet, Judge};
 use netguard_sensor::{
     capture::CaptureFile,
@@ -20,7 +21,6 @@ use netguard_sensor::{
 use serde_json::json;
 use std::{
     collections::BTreeSet,
-    fs,
     net::{IpAddr, Ipv4Addr},
     path::Path,
     sync::Arc,
@@ -113,27 +113,6 @@ fn speed(own: MonitoredNetworks, sets: &Arc<Sets>, packets: u32, rounds: usize) 
     let mut results: Vec<_> = (0..rounds).map(round).collect();
     results.sort_by(|a, b| a.0.total_cmp(&b.0));
     results.get(rounds / 2).copied().unwrap_or_default()
-}
-
-/// Reads all lists of a directory. The files of ATT&CK there are none.
-pub(crate) fn sample_feeds(directory: &Path) -> anyhow::Result<Vec<NamedSet>> {
-    let mut sets = Vec::new();
-    for file in fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))? {
-        let file = file?;
-        let feed = file.file_name().to_string_lossy().to_lowercase();
-        if !feed.starts_with("attack_") {
-            let read = read_feed(
-                &fs::read(file.path())?,
-                &FeedSettings::default(),
-                &Guard::default(),
-                netguard_evidence::now(),
-            );
-            let set = read.with_context(|| format!("cannot read the feed {feed}"))?.set.into();
-            sets.push(NamedSet { feed, version: 1, set });
-        }
-    }
-    anyhow::ensure!(!sets.is_empty(), "{} has no feeds", directory.display());
-    Ok(sets)
 }
 
 /// Returns the decisions and detections in a capture, and the address of a server to which a client there connected.

@@ -1,8 +1,13 @@
 //! What coordinators push to responders.
 
 use super::{
-    ConvertError, at_most, decision::verb_fits, decision_id, hash16, known_time, newer, newer::LeftOut,
-    optional_time, packed::unpack, required, text, verb, wire_time,
+    ConvertError, at_most,
+    decision::verb_fits,
+    decision_id, hash16, known_time, newer,
+    newer::LeftOut,
+    optional_time,
+    packed::{MAX_CHANGES, unpack},
+    required, text, verb, wire_time,
 };
 use crate::v1;
 use netguard_core::{
@@ -15,8 +20,6 @@ use netguard_core::{
 };
 use prost::bytes::Bytes;
 
-/// Most changes in one delta: as many of the smallest changes as fit into the largest message, 4 MiB.
-pub const MAX_CHANGES: usize = 131_072;
 /// Most entries of the never-block list.
 pub const MAX_NEVER_BLOCK: usize = 65_536;
 /// The allowed numbers of new connections a minute for a throttled source, as in

@@ -1,7 +1,7 @@
 //! The compact encoding of changes that all responders of a coordinator share. `Delta.packed` in `responder.proto`
 //! describes its bytes. Reading a block or a throttle allocates nothing.
 
-use super::{ConvertError, LeftOut, MAX_CHANGES, at_most, known_time, newer};
+use super::{ConvertError, LeftOut, at_most, known_time, newer};
 use crate::v1;
 use ipnet::IpNet;
 use netguard_core::{
@@ -17,6 +17,9 @@ use prost::{
     encoding::{decode_varint, encode_varint},
 };
 use std::net::IpAddr;
+
+/// Most changes in one delta: as many of the smallest changes as fit into the largest message, 4 MiB.
+pub const MAX_CHANGES: usize = 131_072;
 
 /// A message is complete at this size. A connection keeps a buffer as large as the largest message that it has sent.
 const FULL_BYTES: usize = 4 << 10;

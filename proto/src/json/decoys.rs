@@ -1,6 +1,6 @@
 //! Decoys with their listeners.
 
-use super::{format_iso, report::known};
+use super::{format_iso, text::known};
 use crate::{convert, v1};
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! Feeds and their entries.
 
-use super::{format_iso, report::known};
+use super::{format_iso, text::known};
 use crate::v1;
 use netguard_core::feed::{self, Reading, RefusedIndicator};
 use schemars::JsonSchema;

@@ -1,6 +1,6 @@
 //! Honeytokens.
 
-use super::{format_iso, report::known};
+use super::{format_iso, text::known};
 use crate::v1;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use schemars::JsonSchema;

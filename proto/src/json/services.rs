@@ -1,6 +1,6 @@
 //! The services that listen on hosts, and what protects them.
 
-use crate::{hosts::service_counts::remedy_to_enforce, v1};
+use crate::v1;
 use netguard_core::logs::Protection;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -67,45 +67,5 @@ impl ListeningService {
     pub fn port_list(&self) -> String {
         let ports: Vec<String> = self.ports.iter().map(ToString::to_string).collect();
         format!("{}/{}", ports.join(","), self.protocol)
-    }
-}
-
-/// A service of one host.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct ServiceOnHost {
-    pub host: String,
-    /// Whether the host's sensor is connected. If not, this is the last state that it reported.
-    pub connected: bool,
-    #[serde(flatten)]
-    pub service: ListeningService,
-}
-
-/// The open ports of hosts and of their containers.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Services {
-    pub services: Vec<ServiceOnHost>,
-}
-
-impl From<super::Hosts> for Services {
-    fn from(list: super::Hosts) -> Self {
-        let mut services = Vec::new();
-        for host in list.hosts {
-            let Some(mut sensor) = host.sensor else { continue };
-            let remedy = match host.responder {
-                None => Some("enrol a responder on it".to_owned()),
-                Some(responder) => remedy_to_enforce(
-                    responder.agent.connected,
-                    responder.conditions.iter().map(|it| it.name.as_str()),
-                ),
-            };
-            if let Some(remedy) = remedy.filter(|_| sensor.agent.connected) {
-                sensor.services.iter_mut().for_each(|service| service.set_unenforced(&remedy));
-            }
-            let agent = sensor.agent;
-            let on_host =
-                |service| ServiceOnHost { host: agent.id.clone(), connected: agent.connected, service };
-            services.extend(sensor.services.into_iter().map(on_host));
-        }
-        Self { services }
     }
 }

@@ -9,7 +9,6 @@ use super::{
     now,
 };
 use crate::installation::Installation;
-use crate::{config::RelayConfig, fleet_channels};
 use netguard_core::{
     alert::{Alert, AlertId, Basis, Concern},
     event::Severity,
@@ -33,43 +32,27 @@ const STORE_FAILED: &str = "store_failed";
 /// Time for which a process that has to end waits for its channels: enough for a second attempt.
 const LAST_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Notifies people that the process ends, without the store in which messages are usually recorded.
-#[derive(Debug, Clone)]
-pub struct LastMessage {
-    config: RelayConfig,
-    cluster: String,
-    host: String,
-    installation: Installation,
-}
-
-impl LastMessage {
-    pub(crate) fn new(
-        config: RelayConfig,
-        (cluster, host): (String, String),
-        installation: Installation,
-    ) -> Self {
-        Self { config, cluster, host, installation }
-    }
-
-    /// Sends the reason for which the store failed. Returns when the channels have it, or after a time limit.
-    #[must_use]
-    pub fn store_failed(self, reason: &str) -> BoxFuture<'static, ()> {
-        let Self { config, cluster, host, installation } = self;
-        let channels = [fleet_channels::stored(&config), config.alerts].concat();
-        let summary = format!("NetGuard has stopped, and detects nothing: {reason}");
-        let alert = Alert { kind: STORE_FAILED.to_owned(), summary, ..alert(&host, now()) };
-        let name = format!("{STORE_FAILED}.{host}.{}", alert.first_at.as_secs());
-        let alerts = vec![NoticeAlert::new(&alert, false)];
-        let notice = Notice::new((&cluster, STORE_FAILED, &name), alert.severity, alerts, 1, now())
-            .of_installation(&installation.get());
-        Box::pin(async move {
-            let attempts: JoinSet<_> =
-                chosen(&channels, &alert).into_iter().map(|channel| send(channel, notice.clone())).collect();
-            if timeout(LAST_TIMEOUT, attempts.join_all()).await.is_err() {
-                tracing::warn!("some channels did not receive the message that the store failed");
-            }
-        })
-    }
+/// Sends the reason for which the store of `host` failed, until the channels have it or a time limit has passed.
+pub(crate) fn notify_of_failed_store(
+    channels: Vec<ChannelConfig>,
+    cluster: &str,
+    host: &str,
+    installation: &Installation,
+    reason: &str,
+) -> BoxFuture<'static, ()> {
+    let summary = format!("NetGuard has stopped, and detects nothing: {reason}");
+    let alert = Alert { kind: STORE_FAILED.to_owned(), summary, ..alert(host, now()) };
+    let name = format!("{STORE_FAILED}.{host}.{}", alert.first_at.as_secs());
+    let alerts = vec![NoticeAlert::new(&alert, false)];
+    let notice = Notice::new((cluster, STORE_FAILED, &name), alert.severity, alerts, 1, now())
+        .of_installation(&installation.get());
+    Box::pin(async move {
+        let attempts: JoinSet<_> =
+            chosen(&channels, &alert).into_iter().map(|channel| send(channel, notice.clone())).collect();
+        if timeout(LAST_TIMEOUT, attempts.join_all()).await.is_err() {
+            tracing::warn!("some channels did not receive the message that the store failed");
+        }
+    })
 }
 
 /// Sends a message whenever contact is lost. When there is contact again, sends the end to the channels that

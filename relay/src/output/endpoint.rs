@@ -2,7 +2,7 @@
 //!
 //! Invariant: no text from a server's answer contains the credential, even if the server repeats it.
 
-use super::Outcome;
+use super::{Outcome, reason};
 use crate::{
     http::{Answer, HttpClient},
     secret::{CurrentSecret, Secret, SecretSource, login},
@@ -166,18 +166,6 @@ impl Endpoint {
             Outcome::Delivered => Ok(()),
             failure => Err(reason(failure)),
         }
-    }
-}
-
-/// Returns the text of an outcome without success.
-pub(crate) fn reason(outcome: Outcome) -> String {
-    match outcome {
-        Outcome::Pause(why)
-        | Outcome::Retry { why, .. }
-        | Outcome::BatchRefused(why)
-        | Outcome::Refused(why) => why,
-        Outcome::TooLarge => "the request is too large".to_owned(),
-        Outcome::Delivered | Outcome::Held => String::new(),
     }
 }
 

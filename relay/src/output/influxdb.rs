@@ -2,7 +2,8 @@
 
 use super::{
     Batch, Outcome, Output, Sink,
-    endpoint::{Credential, Endpoint, reason},
+    endpoint::{Credential, Endpoint},
+    reason,
 };
 use crate::{
     format::{Encode, LineProtocol},

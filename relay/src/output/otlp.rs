@@ -114,13 +114,11 @@ impl Sink for Otlp {
     async fn check(&mut self) -> Result<(), String> {
         match self.export(&[]).await {
             Ok(answer) => match answer.failure() {
-                None if response(&answer).is_none() => {
-                    Err(super::endpoint::reason(answer.unexpected(TARGET)))
-                }
+                None if response(&answer).is_none() => Err(super::reason(answer.unexpected(TARGET))),
                 None | Some(Outcome::BatchRefused(_)) => Ok(()),
-                Some(failure) => Err(super::endpoint::reason(failure)),
+                Some(failure) => Err(super::reason(failure)),
             },
-            Err(failure) => Err(super::endpoint::reason(failure)),
+            Err(failure) => Err(super::reason(failure)),
         }
     }
 }

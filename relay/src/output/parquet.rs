@@ -224,7 +224,7 @@ impl Sink for ParquetFiles {
         match &self.place {
             Place::Directory(directory) => directory.check(),
             Place::Bucket(bucket) => bucket.clone().check().await,
-            Place::Hdfs(hdfs) => hdfs.check().await.map_err(super::endpoint::reason),
+            Place::Hdfs(hdfs) => hdfs.check().await.map_err(super::reason),
         }
     }
 

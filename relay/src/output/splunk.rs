@@ -2,7 +2,8 @@
 
 use super::{
     Batch, BatchLimits, Outcome, Output, Sink,
-    endpoint::{Credential, Endpoint, reason},
+    endpoint::{Credential, Endpoint},
+    reason,
 };
 use crate::{
     format::{Encode, SplunkEvent},

@@ -4,7 +4,7 @@
 //! its connection is still open some seconds later, or when the server has closed the connection after it had read
 //! everything. Otherwise the message is read from the history and sent again.
 
-use super::{Batch, BatchLimits, Outcome, Output, Sink, endpoint::reason};
+use super::{Batch, BatchLimits, Outcome, Output, Sink, reason};
 use crate::{
     format::{Encode, SyslogContent, SyslogLine, SyslogMessage},
     stream::{AWAY_PAUSE, Schemes, connector_for, outcome_of_error},

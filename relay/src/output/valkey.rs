@@ -1,6 +1,6 @@
 //! Valkey and Redis: the list of decisions as keys that expire with them.
 
-use super::{Batch, BatchLimits, Outcome, Output, Sink, endpoint::reason, in_order};
+use super::{Batch, BatchLimits, Outcome, Output, Sink, in_order, reason};
 use crate::{
     format::{Encode, SharedValkeyCommand, ValkeyCommand, push_command},
     secret::{CurrentSecret, Secret, SecretSource},

@@ -2,7 +2,7 @@
 
 mod content;
 
-use super::{Batch, BatchLimits, Outcome, Output, Sink, endpoint::reason};
+use super::{Batch, BatchLimits, Outcome, Output, Sink, reason};
 use crate::{
     address::Address,
     format::{Encode, Json},

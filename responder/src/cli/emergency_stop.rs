@@ -16,7 +16,7 @@ pub(super) struct Directories {
     #[arg(long, env = "NETGUARD_RESPONDER_DATA_DIR")]
     data_dir: Option<PathBuf>,
     /// Directory for the mark if the kernel cannot store it
-    #[arg(long, env = "NETGUARD_RUN_DIR", default_value = emergency_stop::RUN_DIR)]
+    #[arg(long, env = "NETGUARD_RUN_DIR", default_value = crate::config::RUN_DIR)]
     run_dir: PathBuf,
 }
 

@@ -2,9 +2,10 @@
 
 use super::{
     Note, Severity,
-    data_paths::{receives_from_outside, returns_packets},
+    data_paths::returns_packets,
     filters::Filter,
     names::join_names,
+    outer_links::receives_from_outside,
     surroundings::{Surroundings, Xdp},
 };
 

@@ -1,6 +1,6 @@
 //! Finds the data paths that can deliver or forward received packets without the firewall.
 
-use super::{Direction, Interfaces, Link, names::join_names};
+use super::{Direction, Interfaces, Link, names::join_names, outer_links::receives_from_outside};
 use crate::config::EbpfMode;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,10 +9,6 @@ use std::{
 
 /// Kinds of interfaces whose packets have passed another interface of this host before.
 const STACKED: [&str; 7] = ["bond", "bridge", "dummy", "ifb", "team", "vlan", "vrf"];
-/// Beginnings of the names that network plugins give to the host's end of a container's link. It receives only what
-/// the container sends. The last ones link a plugin with the host.
-const CONTAINER_LINKS: [&str; 9] =
-    ["veth", "cali", "lxc", "eni", "azv", "gke", "cilium_", "bpfin.cali", "bpfout.cali"];
 
 /// A network plugin that handles packets by eBPF. Its programs may be attached by tcx, which only `bpf(2)` lists.
 #[derive(Debug)]
@@ -33,13 +29,6 @@ pub(super) fn plugins(links: &[Link]) -> Vec<&'static Plugin> {
 /// Whether packets that are redirected to this device continue on their way afterwards, as in traffic shaping.
 pub(super) fn returns_packets(links: &[Link], device: &str) -> bool {
     links.iter().any(|link| link.name == device && link.kind == "ifb")
-}
-
-/// Whether an interface may receive packets of other hosts.
-pub(super) fn receives_from_outside(link: &Link) -> bool {
-    let is_pair = matches!(link.kind.as_str(), "veth" | "netkit");
-    let is_of_container = is_pair && CONTAINER_LINKS.iter().any(|start| link.name.starts_with(start));
-    link.name != "lo" && !is_of_container
 }
 
 /// A way past the firewall.

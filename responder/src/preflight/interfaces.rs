@@ -3,7 +3,7 @@
 //!
 //! Formats: linux/rtnetlink.h, linux/if_link.h, linux/pkt_cls.h, linux/tc_act/tc_mirred.h.
 
-use super::{Direction, Filter, Link, Xdp, data_paths::receives_from_outside};
+use super::{Direction, Filter, Link, Xdp, outer_links::receives_from_outside};
 use netguard_netlink::{
     FLAG_DUMP, ROUTE, Socket,
     message::{Attributes, attribute, text, u32_at as number},

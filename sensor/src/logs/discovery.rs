@@ -14,7 +14,7 @@ use super::{
     log_access,
     path_pattern::matching_paths,
     rotated_name::{is_compressed, without_rotated},
-    services::{LOGIN_LOGS, SERVICES},
+    services::{LOGIN_LOGS, SERVICES, WEB_LOGS},
 };
 use crate::{capture::Wake, switch::Switch};
 use netguard_detect::logs::AccessFormat;
@@ -29,14 +29,7 @@ use std::{
 /// Most log files that are read at the same time. Each one needs an open file.
 const MAX_LOGS: usize = 4_096;
 
-/// Where web servers write their logs on Debian, Red Hat, SUSE and similar distributions: the directory, the usual name,
-/// and the program.
-pub(super) const WEB_LOGS: [(&str, &str, &str); 3] = [
-    ("/var/log/nginx", "access.log", "nginx"),
-    ("/var/log/apache2", "access.log", "apache2"),
-    ("/var/log/httpd", "access_log", "apache2"),
-];
-/// The names of their logs.
+/// The names of the logs in the directories of [`WEB_LOGS`].
 const WEB_LOG_NAMES: [&str; 2] = ["*.log", "*_log"];
 /// Levels of directories below these that are searched, as for `CUSTOMER/SITE/logs/access.log`.
 const MAX_DEPTH: usize = 3;

@@ -2,9 +2,9 @@
 //!
 //! Both are read, because a service may write to either. The journal is preferred, since it knows the writer.
 
-use super::{Author, Line, Log, services::Service};
+use super::{Author, Line, services::Service};
 use netguard_core::logs::KnownLine;
-use netguard_detect::logs::read_line;
+use netguard_detect::logs::{AccessFormat, read_line};
 use std::{
     collections::BTreeMap,
     sync::{Mutex, MutexGuard, PoisonError},
@@ -22,7 +22,7 @@ pub(super) struct LoggedClients(Mutex<BTreeMap<&'static str, Instant>>);
 
 impl LoggedClients {
     /// Records the lines that services wrote themselves, and removes other lines of those that use the journal.
-    pub(super) fn sift(&self, log: &Log, lines: &mut Vec<Line>) {
+    pub(super) fn sift(&self, log: &str, format: &AccessFormat, lines: &mut Vec<Line>) {
         for run in lines.chunk_by(|one, next| one.program == next.program) {
             let service = run.first().and_then(|line| Service::in_journal(&line.program));
             let Some((service, program)) = service.zip(service.and_then(|service| service.reader)) else {
@@ -31,11 +31,11 @@ impl LoggedClients {
             let has_client = |line: &Line| {
                 line.author == Author::Service
                     && !matches!(
-                        read_line(program, log.format(), &line.text),
+                        read_line(program, format, &line.text),
                         KnownLine::Other | KnownLine::NotUnderstood
                     )
             };
-            if &**log.name() == JOURNAL && run.iter().any(has_client) {
+            if log == JOURNAL && run.iter().any(has_client) {
                 self.lock().insert(service.name, Instant::now());
             }
         }

@@ -136,7 +136,7 @@ impl LineSink {
         if let Some(log) = id.and_then(|id| self.logs.get(id)) {
             log.count_read(batch.lines.len());
             log.add_programs(&batch.lines);
-            self.logs.clients.sift(&log, &mut batch.lines);
+            self.logs.clients.sift(log.name(), log.format(), &mut batch.lines);
         }
     }
 }

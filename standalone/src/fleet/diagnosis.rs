@@ -5,7 +5,7 @@
 
 mod answers;
 
-pub(super) use answers::Answers;
+pub(super) use answers::{Answers, member};
 
 use super::{
     host::{AGENTS, Host, Place},

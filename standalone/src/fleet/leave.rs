@@ -123,7 +123,7 @@ async fn deregister(host: &Host) -> anyhow::Result<()> {
     admin.server = others.join(",");
     let status = admin.json(&["status"]).await?;
     // Another machine may have the name of a coordinator that was replaced.
-    if super::setup::member(&status, node.node_id).is_some() {
+    if super::diagnosis::member(&status, node.node_id).is_some() {
         let (name, id) = (identity.spiffe.id.as_str(), node.node_id.to_string());
         admin.run(&["hosts", "label", name, "--coordinator", &id]).await?;
         // It is refused if no majority would be left.

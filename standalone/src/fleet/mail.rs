@@ -58,7 +58,7 @@ impl Mail {
     pub(super) fn add_to(&self, alerts: Value, secrets: &Path) -> anyhow::Result<Value> {
         let copy = secrets.join(PASSWORD_FILE);
         if let Some(file) = &self.smtp_password_file {
-            super::restore::store_secret(&copy, read_group_secret(file)?.as_bytes())?;
+            super::secret_file::store_secret(&copy, read_group_secret(file)?.as_bytes())?;
         }
         let password = self.smtp_password_file.is_some().then_some(copy.as_path());
         let mut channels = config::layers::entries(alerts);

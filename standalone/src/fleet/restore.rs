@@ -9,6 +9,7 @@ use super::{
     host::Host,
     question::is_agreed,
     recover::{address_options, replace_coordinator, run_recovery},
+    secret_file::store_secret,
     settings_file,
     setup::Setup,
     state::State,
@@ -23,11 +24,10 @@ use netguard_cluster::{
 };
 use netguard_coordinator::{backups::read_channels, single_host};
 use netguard_core::{identity::Role, policy::Mode};
-use netguard_daemon::{config::layers::entries, ownership, remark, replace, say};
+use netguard_daemon::{config::layers::entries, remark, say};
 use std::{
     ffi::OsString,
     fs,
-    os::unix::fs::{MetadataExt as _, chown},
     path::{Path, PathBuf},
 };
 
@@ -221,12 +221,4 @@ impl Setup<'_> {
         }
         Ok(fs::remove_file(stored)?)
     }
-}
-
-/// Writes a file for the group of its directory.
-pub(super) fn store_secret(file: &Path, content: &[u8]) -> anyhow::Result<()> {
-    let directory = file.parent().unwrap_or(file);
-    ownership::create_private_dir(directory)?;
-    replace::file(file, content, 0o640).with_context(|| file.display().to_string())?;
-    Ok(chown(file, None, Some(fs::metadata(directory)?.gid()))?)
 }

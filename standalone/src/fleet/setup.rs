@@ -6,11 +6,11 @@ mod membership;
 mod moving;
 mod options;
 
-pub(super) use membership::{Intent, member};
+pub(super) use membership::Intent;
 pub(super) use options::SetupOptions;
 
 use super::{
-    diagnosis::Scope,
+    diagnosis::{Scope, member},
     entering::Caller,
     format::Format,
     host::Host,

@@ -20,17 +20,6 @@ pub(super) struct Scans {
     slots: u32,
 }
 
-/// What the last scan saw of an agent.
-#[derive(Debug, Default)]
-pub(super) struct Scanned {
-    slot: Option<u32>,
-    fingerprint: u64,
-    revision: u64,
-    /// The last scans that found another fingerprint, and another revision.
-    changed_in: u64,
-    advanced_in: u64,
-}
-
 impl Agents {
     /// Returns the changes for a coordinator that has these scans, by table.
     pub(super) fn changes(&self, known: &HashMap<u64, u64>) -> peer::AgentChanges {

@@ -1,7 +1,7 @@
 //! The last known state of an agent.
 
 use super::{
-    DecisionEffect, changes::Scanned, history::EffectiveHistory, reputation::Reputation,
+    DecisionEffect, history::EffectiveHistory, reputation::Reputation, scanned::Scanned,
     stopped::StoppedTotals,
 };
 use netguard_cluster::wall_clock::now;

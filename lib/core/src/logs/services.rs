@@ -6,6 +6,14 @@ use super::AccountService::{self, Ftp, Mailbox, Mysql, Postgresql, Smtp};
 use ServiceKind::{Account, Ssh, Web};
 use serde::{Deserialize, Serialize};
 
+/// Where web servers write their logs on Debian, Red Hat, SUSE and similar distributions: the directory, the usual name,
+/// and the program.
+pub const WEB_LOGS: [(&str, &str, &str); 3] = [
+    ("/var/log/nginx", "access.log", "nginx"),
+    ("/var/log/apache2", "access.log", "apache2"),
+    ("/var/log/httpd", "access_log", "apache2"),
+];
+
 /// A program whose lines are parsed without rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Program {

@@ -1,11 +1,10 @@
 //! Compares a refused login with the earlier ones of the same source and account.
 
-use super::{
-    Credential, LoginEvent, Outcome,
+use super::{Credential, LoginEvent, Outcome, service::Clients};
+use crate::{
     pace::{Allowance, Timer},
-    service::Clients,
+    standing::GUESSING_FROM,
 };
-use crate::standing::GUESSING_FROM;
 use netguard_core::time::Timestamp;
 use std::time::Duration;
 

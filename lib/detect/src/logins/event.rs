@@ -1,17 +1,9 @@
 //! A login, without its secrets.
 
 use super::LoginService;
-use crate::{
-    logs::Trust,
-    packet::FiveTuple,
-    web::{AttackDetector, HttpRequest},
-};
+use crate::{account_name::AccountName, logs::Trust, observer::Observer, packet::FiveTuple};
 use netguard_core::{subject::Service, time::Timestamp};
-use sha2::{Digest, Sha256};
 use std::net::IpAddr;
-
-/// Ten bits of a digest are too few to find a password.
-pub(super) const FEW_BITS: u64 = 0x3ff;
 
 /// A login at any service, as a packet or a line shows it.
 #[derive(Debug, Clone, Copy)]
@@ -40,15 +32,6 @@ pub enum Outcome {
     Abandoned,
 }
 
-/// What showed a login or a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Observer {
-    /// The sizes of encrypted segments.
-    Sizes,
-    Payload,
-    Log,
-}
-
 /// What is known of a password or key. The key of the digests never leaves the sensor.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Credential {
@@ -66,14 +49,6 @@ pub enum Credential {
         call: u64,
         sequence: u32,
     },
-}
-
-/// Digests of a user name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct AccountName {
-    pub(super) exact: u64,
-    /// Without case and domain, which servers change between a refusal and a success.
-    pub(crate) stored: u32,
 }
 
 impl LoginEvent {
@@ -105,29 +80,4 @@ impl Credential {
     pub const fn is_password(self) -> bool {
         !matches!(self, Self::Absent | Self::Key)
     }
-}
-
-impl AccountName {
-    /// Returns `None` for an empty name.
-    #[must_use]
-    pub fn of(user: &[u8]) -> Option<Self> {
-        let name = user.split(|byte| *byte == b'@').next().filter(|_| !user.is_empty())?;
-        let exact = AttackDetector::path_hash(&HttpRequest { target: user, ..HttpRequest::default() });
-        Some(Self { exact, stored: stored_digest(&name.to_ascii_lowercase()) })
-    }
-
-    /// Returns the object of its entries.
-    pub(crate) fn object(self) -> u32 {
-        u32::from(self.few_bits()) + 1
-    }
-
-    /// Returns the bits that may leave the host. People sometimes type a password as their name.
-    pub(crate) const fn few_bits(self) -> u16 {
-        (self.exact & FEW_BITS) as u16
-    }
-}
-
-/// Returns the digest that stands for a text in `standing.json`.
-pub(crate) fn stored_digest(text: &[u8]) -> u32 {
-    Sha256::digest(text).first_chunk().copied().map_or(0, u32::from_be_bytes)
 }

@@ -4,10 +4,12 @@ use super::{
     Credential, LoginEvent, LoginEvidence, LoginService, Outcome, SHARED_FROM,
     account::{Account, Repetition},
     entries::{Attempt, ClientTries},
-    event::FEW_BITS,
+};
+use crate::{
+    account_name::FEW_BITS,
+    lanes::LaneTable,
     pace::{Allowance, Timer},
 };
-use crate::lanes::LaneTable;
 use netguard_core::time::Timestamp;
 use std::{hash::Hash, net::IpAddr, time::Duration};
 

@@ -1,7 +1,7 @@
 //! Erases the standing of addresses on an admin's request.
 
 use super::{Standings, successes::REALMS};
-use crate::{lanes::LaneTable, logins::stored_digest};
+use crate::{account_name::stored_digest, lanes::LaneTable};
 use netguard_core::{net::Prefix, standing::holder, time::Timestamp};
 use std::{hash::Hash, net::IpAddr};
 

@@ -4,7 +4,7 @@ use super::{
     paths::{File, SoughtPath},
     sites::page_length,
 };
-use crate::{lanes::LaneTable, logins::Allowance};
+use crate::{lanes::LaneTable, pace::Allowance};
 use memchr::memmem;
 use netguard_core::{balance::Class, logs::LoggedRequest, standing::holder, time::Timestamp};
 use std::time::Duration;

@@ -1,7 +1,10 @@
 //! The accounts at which each source has recently logged in.
 
 use super::{Realm, Standings};
-use crate::logins::{AccountName, Observer, stored_digest};
+use crate::{
+    account_name::{AccountName, stored_digest},
+    observer::Observer,
+};
 use netguard_core::{standing::holder, time::Timestamp};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;

@@ -1,11 +1,10 @@
 //! Recognises and reads the sets of ipset and nftables.
 
-use super::{Syntax, fields::Mark, ipset, nft};
+use super::{Syntax, ipset, nft, set_exceptions::EXCEPTION};
 use crate::{
     UnreadableList,
-    lists::List,
     lists::decode::{lines, strip_surroundings, trim_invisible},
-    reader::{Details, Omission, Purpose, Reader},
+    reader::{Details, Omission, Reader},
 };
 
 pub(super) fn recognise(head: &str) -> Option<Syntax> {
@@ -50,20 +49,11 @@ pub(super) fn read(reader: &mut Reader, text: &str, syntax: Syntax) -> Result<()
     for element in elements.rejected {
         reader.context.line = element.line;
         match &*element.why {
-            ipset::EXCEPTION => reader
+            EXCEPTION => reader
                 .add(&element.text, &Details { omission: Some(Omission::Exception), ..Details::default() }),
             why => reader.unreadable(&element.text, why),
         }
     }
     // Those that were not kept may be exceptions.
     if elements.more_rejected > 0 { Err(UnreadableList::TooManyOthers) } else { Ok(()) }
-}
-
-/// Makes exceptions of the elements from `first` on, if the name of their set says that they are allowed.
-pub(super) fn check_name(elements: &mut List, first: usize, set: &str, purpose: Purpose) {
-    if purpose != Purpose::Allow && Mark::Harmless.is_in(set) {
-        for element in elements.entries.split_off(first.min(elements.entries.len())) {
-            elements.reject(element.line, &element.prefix, ipset::EXCEPTION);
-        }
-    }
 }

@@ -1,6 +1,7 @@
 //! Reads the output of `ipset save`, such as `add NAME 192.0.2.1 timeout 300 comment "why"`, and that of `ipset
 //! list`, where only the part after the name is printed.
 
+use super::set_exceptions::{EXCEPTION, check_name};
 use crate::{
     UnreadableList,
     lists::{
@@ -11,8 +12,6 @@ use crate::{
     unreadable::MAX_LINE,
 };
 use std::collections::BTreeMap;
-
-pub(super) const EXCEPTION: &str = "nomatch";
 
 pub(super) fn read(text: &str, purpose: Purpose) -> Result<List, UnreadableList> {
     let mut list = List::default();
@@ -62,7 +61,7 @@ pub(super) fn read(text: &str, purpose: Purpose) -> Result<List, UnreadableList>
         is_known = true;
         let first = list.entries.len();
         add_element(&mut list, number, element, timeouts.get(set).copied())?;
-        super::firewall::check_name(&mut list, first, set, purpose);
+        check_name(&mut list, first, set, purpose);
     }
     if is_known { Ok(list) } else { Err(UnreadableList::FormatMismatch("ipset set")) }
 }

@@ -1,6 +1,6 @@
 //! Reads one line of a list without columns.
 
-use super::{fields::Mark, text::SINKS};
+use super::fields::Mark;
 use crate::{
     Indicator,
     lists::{durations::parse_duration, range},
@@ -8,6 +8,9 @@ use crate::{
     unreadable::{LONG_LINE, MAX_LINE},
     value::{self, Value},
 };
+
+/// The addresses to which hosts files send bad names.
+pub(super) const SINKS: [&str; 4] = ["0.0.0.0", "127.0.0.1", "::", "::1"];
 
 pub(super) fn words(text: &str) -> impl Iterator<Item = &str> + Clone {
     text.split([' ', '\t', ',', ';', '|', '"']).filter(|word| !word.is_empty())

@@ -21,8 +21,6 @@ const MAX_SCORE: u16 = 127;
 const MAX_CATEGORY: u8 = 60;
 const MAX_SINKHOLES: usize = 3;
 const MAX_TITLE_LINES: usize = 4;
-/// The addresses to which hosts files send bad names.
-pub(super) const SINKS: [&str; 4] = ["0.0.0.0", "127.0.0.1", "::", "::1"];
 
 /// Returns whether a trimmed line is a comment, a rule, or the empty row or the sum of a spreadsheet.
 pub(super) fn is_comment(line: &str) -> bool {

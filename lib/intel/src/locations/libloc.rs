@@ -9,7 +9,7 @@
 //!
 //! Tree and networks, which are 95 % of a file, stay on the disk.
 
-use super::{RangeVisitor, Unreadable, made_up};
+use super::{RangeVisitor, Unreadable};
 use netguard_core::{
     location::Location,
     net::{AddressSet, address_to_number},
@@ -18,6 +18,8 @@ use std::{fs::File, io::ErrorKind, net::IpAddr, ops::Range, os::unix::fs::FileEx
 
 pub(super) const MAGIC: &[u8] = b"LOCDBXX";
 pub(super) const VERSION: u8 = 1;
+/// The author that an invented database names. Addresses for documentation have a location in it.
+pub(super) const MADE_UP_VENDOR: &str = "made-up data, for tests and pictures";
 /// The header up to the last section. Signatures follow.
 pub(super) const HEADER_BYTES: usize = 68;
 /// The network of a node that has none.
@@ -106,7 +108,7 @@ impl Libloc {
             systems: systems.chunks_exact(8).map(|system| (word(system, 0), word(system, 4))).collect(),
             texts,
             ipv4: Vec::new(),
-            reserved: AddressSet::of(if vendor == made_up::VENDOR { "" } else { RESERVED }),
+            reserved: AddressSet::of(if vendor == MADE_UP_VENDOR { "" } else { RESERVED }),
             credit: credit(&vendor, &licence),
             created_at: (u64::from(word(&header, 8)) << 32) | u64::from(word(&header, 12)),
         };

@@ -1,18 +1,15 @@
 //! Writes a database with invented countries and networks, for tests and pictures.
 
-use super::libloc::{HEADER_BYTES, MAGIC, NO_NETWORK, VERSION};
+use super::libloc::{HEADER_BYTES, MADE_UP_VENDOR, MAGIC, NO_NETWORK, VERSION};
 use netguard_core::net::{Prefix, address_to_number};
 use std::collections::BTreeMap;
-
-/// The author that such a database names. Addresses for documentation have a location in it.
-pub(super) const VENDOR: &str = "made-up data, for tests and pictures";
 
 /// Returns a file in the format of libloc, without a date. Each network has a prefix, the code of a country, and the number
 /// and name of an autonomous system. What is empty or 0 is not known.
 #[must_use]
 pub fn database(networks: &[(Prefix, &str, u32, &str)]) -> Vec<u8> {
     // The empty text is at position 0, and the vendor at 1.
-    let mut texts = format!("\0{VENDOR}\0").into_bytes();
+    let mut texts = format!("\0{MADE_UP_VENDOR}\0").into_bytes();
     let (mut systems, mut entries, mut tree) = (BTreeMap::new(), Vec::new(), vec![[0, 0, NO_NETWORK]]);
     for (index, &(prefix, country, asn, name)) in networks.iter().enumerate() {
         systems.insert(asn, number(texts.len()));

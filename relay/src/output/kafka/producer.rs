@@ -5,7 +5,7 @@ use crate::{
     event::RelayEvent,
     format::{ID_HEADER, INSTALLATION_HEADER, KafkaRecord, KafkaTopic, kafka_records},
     http::MAX_ANSWER_BYTES,
-    output::{Batch, Outcome, Sink, endpoint::reason, in_order},
+    output::{Batch, Outcome, Sink, in_order, reason},
     secret::CurrentSecret,
     stream::{AWAY_PAUSE, Connector, outcome_of_error},
     tls,

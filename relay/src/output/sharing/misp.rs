@@ -7,7 +7,8 @@ use crate::{
     http::Answer,
     output::{
         Batch, Outcome, Sink,
-        endpoint::{Credential, Endpoint, reason},
+        endpoint::{Credential, Endpoint},
+        reason,
     },
     tls::TlsConfig,
 };

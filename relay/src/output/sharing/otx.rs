@@ -6,7 +6,8 @@ use super::{Platform, TIMEOUT, blocks, reply};
 use crate::{
     output::{
         Batch, Outcome, Sink,
-        endpoint::{Credential, Endpoint, reason},
+        endpoint::{Credential, Endpoint},
+        reason,
     },
     secret::{CurrentSecret, SecretSource},
     tls::TlsConfig,

@@ -4,7 +4,8 @@ use super::{Platform, TIMEOUT, blocks, reply, time_of};
 use crate::{
     output::{
         Batch, Outcome, Sink,
-        endpoint::{Credential, Endpoint, reason},
+        endpoint::{Credential, Endpoint},
+        reason,
     },
     tls::TlsConfig,
 };

@@ -1,6 +1,6 @@
 //! Decides which files the opener serves: the logs of known services in `/var/log`, and nothing else.
 
-use crate::logs::{discovery::WEB_LOGS, services::SERVICES};
+use crate::logs::services::{SERVICES, WEB_LOGS};
 use rustix::fs::{Mode, OFlags, open, openat};
 use std::{
     io::{self, ErrorKind},

@@ -1,6 +1,6 @@
 //! Queries the fleet about this host.
 
-use crate::fleet::{host::Host, setup::member};
+use crate::fleet::host::Host;
 use netguard_client::membership::{self, Refusal};
 use netguard_cluster::node::{HostPort, Node};
 use netguard_core::{identity::Role, shard::NodeId};
@@ -148,4 +148,9 @@ async fn status_at(host: &Host, server: &str) -> Option<(NodeId, Value)> {
     let mut admin = host.admin().await.ok()?;
     server.clone_into(&mut admin.server);
     Some((own, timeout(ANSWER_TIMEOUT, admin.json(&["status"])).await.ok()?.ok()?))
+}
+
+/// Returns a coordinator of a status.
+pub(in crate::fleet) fn member(status: &Value, id: u64) -> Option<&Value> {
+    status["coordinators"].as_array()?.iter().find(|member| member["id"] == id)
 }

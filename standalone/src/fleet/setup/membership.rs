@@ -11,7 +11,7 @@ use netguard_daemon::{
     identity::{EnrolmentCredential, Identity},
     ownership, remark,
 };
-use serde_json::{Value, json};
+use serde_json::json;
 use std::fs;
 
 /// What becomes of the identities that a host has.
@@ -23,11 +23,6 @@ pub(in crate::fleet) enum Intent {
     NewHost,
     /// This machine takes the name from whichever has it.
     Replace,
-}
-
-/// Returns a coordinator of a status.
-pub(in crate::fleet) fn member(status: &Value, id: u64) -> Option<&Value> {
-    status["coordinators"].as_array()?.iter().find(|member| member["id"] == id)
 }
 
 impl Setup<'_> {

@@ -6,8 +6,9 @@ use super::{
     login_answers::{Answer, is_remote_call},
 };
 use crate::{
-    logins::{AccountName, Allowance, pace::Timer, stored_digest},
+    account_name::{AccountName, stored_digest},
     logs::{POSSIBLE_USER, is_login_page},
+    pace::{Allowance, Timer},
     web::path_of,
 };
 use memchr::memmem;

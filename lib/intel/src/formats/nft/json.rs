@@ -3,7 +3,7 @@
 use super::{CONCATENATION, ENDING, OTHER_VERDICT, verdict};
 use crate::{
     UnreadableList,
-    formats::firewall::check_name,
+    formats::set_exceptions::check_name,
     lists::{FOREVER, List, durations::parse_duration},
     reader::Purpose,
 };

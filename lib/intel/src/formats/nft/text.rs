@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     UnreadableList,
-    formats::firewall::check_name,
+    formats::set_exceptions::check_name,
     lists::{FOREVER, List, durations::parse_duration},
     reader::Purpose,
 };

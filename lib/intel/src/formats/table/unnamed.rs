@@ -7,7 +7,8 @@ use crate::{
     UnreadableList,
     formats::{
         fields::{Role, is_innocent},
-        text::{SINKS, is_hosts_file, sample},
+        line::SINKS,
+        text::{is_hosts_file, sample},
     },
     lists::{cells::SEPARATORS, range},
     reader::Reader,

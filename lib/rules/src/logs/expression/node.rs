@@ -7,7 +7,7 @@ use super::{
     search::{FileSearch, Lookup},
     structure,
     tree::{Closure, Operator},
-    value::{Failure, List, Map, Outcome, Structure, Value},
+    value::{Failure, List, Map, Outcome, Structure, Value, length},
 };
 use crate::logs::{
     Alert, DataFile, Event,
@@ -429,11 +429,6 @@ pub(super) fn lines_as_texts(file: &DataFile, node: &Node, place: usize) -> Opti
         node.text(&mut machine).map(Cow::into_owned).ok()
     };
     file.lines().iter().map(text).collect()
-}
-
-/// Returns a length or an index as a value.
-pub(super) fn length<'a>(number: usize) -> Value<'a> {
-    Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
 }
 
 impl Operator {

@@ -240,6 +240,11 @@ impl<'a> Value<'a> {
     }
 }
 
+/// Returns a length or an index as a value.
+pub(super) fn length<'a>(number: usize) -> Value<'a> {
+    Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
+}
+
 /// Returns the start and the end of a slice within a length. Negative indices count from the end.
 fn range(from: i64, to: Option<i64>, length: usize) -> (usize, usize) {
     let within = |index: i64| match usize::try_from(index) {

@@ -186,7 +186,7 @@ fn syslog_counts_until_the_journal_has_the_requests_of_a_service() {
         let entry =
             JournalEntry { identifier: "haproxy".into(), message: text.into(), ..JournalEntry::default() };
         let mut lines = vec![Line { author, ..line(log, entry) }];
-        host.logs.clients.sift(log, &mut lines);
+        host.logs.clients.sift(log.name(), log.format(), &mut lines);
         !lines.is_empty()
     };
     let request = r#"203.0.113.9:5 [27/Dec/2026:19:01:16.472] a a/b 0/0/0/0/0 404 2 - - ---- 1/1/0/0/0 0/0 "GET / HTTP/1.1""#;

@@ -5,10 +5,9 @@ use super::{
     Kind::{self, Any, Bool, List as Lists, Number, Text},
 };
 use crate::logs::expression::{
-    node::length,
     operator::MAX_TEXT,
     scope::Scope,
-    value::{Failure, List, Outcome, Value},
+    value::{Failure, List, Outcome, Value, length},
 };
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use std::borrow::Cow;

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 /// Recognises the visits of a program that runs on a timer.
 #[derive(Debug, Default)]
-pub(super) struct Timer {
-    pub(super) last: Timestamp,
+pub(crate) struct Timer {
+    pub(crate) last: Timestamp,
     pause_seconds: u64,
 }
 
 impl Timer {
     /// Notes a visit. Returns whether the pause before it was like the previous one, or whole minutes as under cron.
-    pub(super) fn is_regular(&mut self, at: Timestamp) -> bool {
+    pub(crate) fn is_regular(&mut self, at: Timestamp) -> bool {
         let pause = at.since(std::mem::replace(&mut self.last, at)).as_secs();
         let previous = std::mem::replace(&mut self.pause_seconds, pause);
         pause.abs_diff(previous) <= 1 + pause / 10 || pause > 30 && matches!(pause % 60, 0..=2 | 57..)
