@@ -4,6 +4,7 @@
 //! time while others wait; a proposal is repeated with the same request id until the ledger has responded or a deadline
 //! has passed, also when the leader changes; nothing here enforces a decision.
 
+mod attacked_pods;
 mod contact_limit;
 mod copies;
 mod evidence_task;
@@ -41,6 +42,7 @@ use netguard_judge::{
     self as judge, CopyPage, CopyRequest, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview,
     PreviewedDecision,
 };
+use netguard_kubernetes::ClusterMap;
 use netguard_proto::{peer::ExplainSubjectResponse, v1};
 use proposals::ProposalQueue;
 use std::{sync::Arc, time::Duration};
@@ -131,7 +133,7 @@ impl JudgeHandle {
     pub(crate) fn start(
         consensus: Consensus,
         max_bytes: usize,
-        (sensor_count, feeds): (SensorCount, FeedSets),
+        (sensor_count, feeds, cluster_map): (SensorCount, FeedSets, watch::Receiver<ClusterMap>),
         archive: Archive,
         events: EventHub,
         metrics: PipelineMetrics,
@@ -163,7 +165,7 @@ impl JudgeHandle {
         let rules = handle.rules.subscribe();
         let worker = worker::JudgeThread::new(
             (consensus, sensor_count, rules),
-            handle.feeds.watch(),
+            (handle.feeds.watch(), cluster_map),
             max_bytes,
             proposals,
             events,

@@ -28,6 +28,7 @@ fn decision(change: impl FnOnce(&mut v1::ExplainedDecision)) -> v1::Explanation 
         decision: Some(decision),
         active: true,
         hosts: vec![host("web-1", true), host("web-2", false)],
+        changed_at: Some(AT),
         ..v1::ExplainedDecision::default()
     };
     change(&mut explained);
@@ -55,6 +56,16 @@ async fn a_block_is_explained_in_one_sentence_with_its_undo() {
     assert!(page.body.contains(&unblock) && text.contains("Block longer …"), "{}", page.body);
     assert!(!page.body.contains("<script>alert"), "{}", page.body);
     assert!(!page.body.contains(['\u{202e}', '\u{1b}']), "{}", page.body);
+}
+
+#[tokio::test]
+async fn a_decision_links_to_its_trace_if_that_is_a_web_page() {
+    for (url, is_linked) in [("https://jaeger.example/trace/4bf9", true), ("javascript:4bf9", false)] {
+        let fake = FakeCoordinator::start().await;
+        fake.answer("Explain", move |_: v1::ExplainRequest| Ok(decision(|it| it.trace_url = url.into())));
+        let page = explain(&fake, "203.0.113.7").await;
+        assert_eq!(page.body.contains(&format!("href=\"{url}\"")), is_linked, "{}", page.body);
+    }
 }
 
 #[tokio::test]

@@ -1,0 +1,37 @@
+//! Keeps the map of the Kubernetes cluster up to date, and reports when that fails.
+
+use crate::enforcement::agents::Components;
+use netguard_cluster::wall_clock::now;
+use netguard_core::{alert::Problem, shard::NodeId, time::Timestamp};
+use netguard_daemon::ticks;
+use netguard_kubernetes::ClusterMap;
+use netguard_proto::convert::Condition;
+use std::time::Duration;
+use tokio::sync::watch;
+
+const UNREACHABLE: &str = "kubernetes.unreachable";
+/// How long the API server may fail before that is a problem. Its restart takes less.
+const TOLERATED_FOR: Duration = Duration::from_secs(45);
+/// A condition that is not reported again ends after 15 s.
+const CHECK_EVERY: Duration = Duration::from_secs(10);
+
+/// Reports while the map is out of date. Never returns.
+pub(crate) async fn report_faults(map: watch::Receiver<ClusterMap>, components: Components, node: NodeId) {
+    let mut was_reported = false;
+    loop {
+        let found = condition(&map.borrow(), now());
+        if let Some(found) = found.as_ref().filter(|_| !was_reported) {
+            tracing::warn!("{}", found.what);
+        }
+        was_reported = found.is_some();
+        components
+            .report(UNREACHABLE, found.map(|it| (format!("coordinator {node}"), it)).into_iter().collect());
+        ticks::pause(CHECK_EVERY).await;
+    }
+}
+
+fn condition(map: &ClusterMap, now: Timestamp) -> Option<Condition> {
+    let fault = map.fault().filter(|fault| now.since(fault.since) >= TOLERATED_FOR)?;
+    let what = format!("{} ({})", Problem::describe(UNREACHABLE), fault.message);
+    Some(Condition { name: UNREACHABLE.to_owned(), what })
+}
