@@ -6,6 +6,7 @@ mod ebpf;
 mod firewall;
 pub mod firewalld;
 pub mod iptables;
+mod ipvs;
 pub(crate) mod kernel;
 mod layer;
 mod limits;
@@ -218,7 +219,7 @@ pub struct Survey {
 pub struct Counters {
     pub blocked: u64,
     pub throttled: u64,
-    /// Connection attempts to shielded services of this host, which SYN cookies protect, and datagrams to
+    /// Connection attempts to shielded services of this host, which SYN cookies protect, and packets to
     /// shielded services that were dropped.
     pub shielded: u64,
     /// Packets answered by `synproxy` for shielded services behind this host.

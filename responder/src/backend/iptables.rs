@@ -39,7 +39,10 @@ pub use tables::Variant;
 
 use super::{
     Backend, BackendError, Counters, Stopped, Survey, Treatment, add_flood_sets, check_targets,
-    flood_limit_reason, nfnetlink::NetfilterSocket, reaches_this_host, shielded::shielded_services,
+    flood_limit_reason,
+    nfnetlink::NetfilterSocket,
+    reaches_this_host,
+    shielded::{ineffective_shield_reason, shielded_services},
     unshieldable_reason,
 };
 use netguard_core::{
@@ -83,6 +86,8 @@ pub struct Iptables {
     shielded: BTreeSet<Service>,
     /// Why the kernel refused `SYNPROXY` rules, if it did.
     synproxy_error: Option<String>,
+    /// Why the kernel refused the rules before DNAT, if it did.
+    early_error: Option<String>,
     /// The generation number of nf_tables after our last change, if the rules are in nf_tables.
     generation: Option<u32>,
     counters: Counters,
@@ -113,12 +118,14 @@ impl Iptables {
             config: RulesetConfig {
                 throttle_per_minute: Policy::default().throttle_per_minute,
                 synproxy: false,
+                filters_early: false,
                 floods: BTreeSet::new(),
                 scoped: BTreeSet::new(),
                 treatment,
             },
             shielded: BTreeSet::new(),
             synproxy_error: None,
+            early_error: None,
             generation: None,
             counters: Counters::default(),
             rejected: None,
@@ -250,6 +257,7 @@ pub mod hostile {
         let config = RulesetConfig {
             throttle_per_minute: 20,
             synproxy: true,
+            filters_early: true,
             floods: std::collections::BTreeSet::new(),
             scoped: std::collections::BTreeSet::new(),
             treatment: Treatment::default(),
@@ -315,6 +323,7 @@ impl Backend for Iptables {
                     .iter()
                     .flat_map(|listing| listing.saved.on_demand_sets())
                     .partition(Set::is_for_floods);
+                self.config.filters_early = listings.iter().any(|listing| listing.saved.filters_early());
             }
             let faults = self.faults(&listings);
             if faults.is_empty() {
@@ -335,10 +344,15 @@ impl Backend for Iptables {
             repaired.extend(faults);
         }
         let scoped = elements.keys().filter_map(scoped_set).collect();
-        if self.config.floods != floods || self.config.scoped != scoped {
+        let filters_early = self.needs_early_filter(&self.shielded, &floods);
+        if self.config.floods != floods
+            || self.config.scoped != scoped
+            || self.config.filters_early != filters_early
+        {
             // The rules for a flood that has ended only cost time.
             self.config.floods = floods;
             self.config.scoped = scoped;
+            self.config.filters_early = filters_early;
             self.write_rules(tables).await?;
             self.generation = self.generation(tables)?;
         }
@@ -391,8 +405,12 @@ impl Backend for Iptables {
                 {
                     Some((*element, flood_limit_reason()))
                 }
-                Target::Service(service) => Some((*element, self.ineffective_shield_reason(service)?)),
-                Target::Source(_) | Target::SourceAt(..) | Target::Flood(_) => None,
+                Target::Service(service) => {
+                    let why = ineffective_shield_reason(service).or_else(|| self.early_filter_fault(service));
+                    Some((*element, why?))
+                }
+                Target::Flood(flood) => Some((*element, self.early_filter_fault(flood.service)?)),
+                Target::Source(_) | Target::SourceAt(..) => None,
             })
             .collect()
     }
@@ -436,6 +454,7 @@ impl Backend for Iptables {
         };
         let released = prerequisites::destroy_all(self.contents()?, matches!(removed, Ok(true))).await;
         self.config.synproxy = false;
+        self.config.filters_early = false;
         self.config.floods.clear();
         self.config.scoped.clear();
         self.shielded.clear();

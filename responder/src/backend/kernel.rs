@@ -1,7 +1,10 @@
 //! Other kernel features that shields need: SYN cookies for services of this host, forwarding for services
 //! behind it, and memory.
 
-use std::{fs, io, net::IpAddr};
+use std::{
+    fs, io,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr},
+};
 
 const SYN_COOKIES: &str = "/proc/sys/net/ipv4/tcp_syncookies";
 const FORWARDING_IPV4: &str = "/proc/sys/net/ipv4/ip_forward";
@@ -67,6 +70,11 @@ pub(crate) fn syn_cookies() -> Result<bool, String> {
 pub(crate) fn is_forwarding(address: IpAddr) -> bool {
     let path = if address.is_ipv4() { FORWARDING_IPV4 } else { FORWARDING_IPV6 };
     fs::read_to_string(path).is_ok_and(|value| value.trim() != "0")
+}
+
+/// Whether this host forwards packets of any IP version.
+pub(crate) fn forwards() -> bool {
+    is_forwarding(Ipv4Addr::UNSPECIFIED.into()) || is_forwarding(Ipv6Addr::UNSPECIFIED.into())
 }
 
 /// Whether `address` is assigned to an interface of this host, or is a loopback address.

@@ -30,7 +30,8 @@ pub use check::{Finding, check};
 
 use super::{
     Backend, BackendError, Counters, Stopped, Survey, Treatment, check_targets, flood_limit_reason, kernel,
-    nfnetlink::message, process::Program, reaches_this_host, unshieldable_reason,
+    nfnetlink::message, process::Program, reaches_this_host, shielded::ineffective_shield_reason,
+    unshieldable_reason,
 };
 use batch::Kernel;
 use capacity::SetCapacity;
@@ -42,7 +43,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use netlink::Netlink;
-use ruleset::{OFF_TABLE, RulesetConfig, TABLE, UNTRACK};
+use ruleset::{OFF_TABLE, RulesetConfig, TABLE, UNTRACK_OUTPUT};
 use sets::Set;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -272,7 +273,7 @@ impl Backend for Nftables {
         let mut without = Vec::new();
         for element in elements.iter().filter(|element| element.verb == Verb::Shield) {
             if let Target::Service(service) = element.target
-                && let Some(why) = self.ineffective_shield_reason(service).await
+                && let Some(why) = ineffective_shield_reason(service)
             {
                 without.push((*element, why));
             } else if flood_set(element).is_some_and(|set| !self.config.flood_sets.contains(&set))

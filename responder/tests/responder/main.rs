@@ -24,6 +24,7 @@ mod scale;
 mod shards;
 mod stopping;
 mod subscription;
+mod translated;
 mod treatment;
 mod ufw;
 mod under_attack;

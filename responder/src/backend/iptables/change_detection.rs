@@ -21,7 +21,8 @@ impl Iptables {
             // x_tables sends no notifications, so the rules themselves are compared. Reading one table is
             // faster than reading all.
             Variant::Legacy => {
-                let only = (!self.config.synproxy && self.config.scoped.is_empty()).then_some(Table::Filter);
+                let only =
+                    self.config.chains().all(|chain| chain.table == Table::Filter).then_some(Table::Filter);
                 !self.faults(&tables.read_all(only).await?).is_empty()
             }
         };

@@ -56,9 +56,10 @@ pub(super) async fn clean_other_variants(tables: Tables) -> Vec<String> {
 /// * `sent` and `asked`: packets that were sent to throttled sources, by remote port and by local port.
 /// * `greeted`: sources whose first datagram to a shielded service was just dropped.
 /// * `known`: sources that repeated such a datagram.
+/// * `syn`: sources of SYNs that were addressed to a shielded service before DNAT, until they are forwarded.
 ///
 /// The responder fills `kept`: remote endpoints of connections that are never cut.
-pub(super) fn auxiliary_sets(family: Family) -> [(String, SetOptions); 7] {
+pub(super) fn auxiliary_sets(family: Family) -> [(String, SetOptions); 8] {
     // The kernel never enlarges a set that packets fill (ipset(8), `hashsize`), so it is created with its
     // final size. This takes 2 bytes per element.
     let options = |kind, timeout| SetOptions {
@@ -88,6 +89,7 @@ pub(super) fn auxiliary_sets(family: Family) -> [(String, SetOptions); 7] {
         (format!("netguard-served{digit}"), options("hash:ip,port", 3600)),
         (format!("netguard-sent{digit}"), sent()),
         (format!("netguard-asked{digit}"), sent()),
+        (format!("netguard-syn{digit}"), SetOptions { timeout: 1, ..sent() }),
         (format!("netguard-known{digit}"), SetOptions { netmask, ..options("hash:ip", 3600) }),
         (
             format!("netguard-greeted{digit}"),

@@ -4,13 +4,14 @@ use super::{
     Iptables, flood_set,
     rules::RulesetConfig,
     scoped_set,
+    sets::Set,
     tables::{Listing, Tables},
 };
 use crate::backend::{
     BackendError, add_flood_sets, kernel,
-    shielded::{shielded_after, written_elements},
+    shielded::{has_forwarded_tcp_service, shielded_after, written_elements},
 };
-use netguard_core::{net::Protocol, plan::Action, subject::Service};
+use netguard_core::{plan::Action, subject::Service};
 use std::collections::BTreeSet;
 
 impl Iptables {
@@ -22,50 +23,47 @@ impl Iptables {
             .collect()
     }
 
-    /// Writes our chains. If the kernel refuses `SYNPROXY`, writes them without it.
+    /// Writes our chains. If the kernel refuses them, leaves out `SYNPROXY`, and then the rules before DNAT.
     pub(super) async fn write_rules(&mut self, tables: Tables) -> Result<(), BackendError> {
-        match tables.write_chains(&self.config).await {
-            Err(BackendError::Refused { why, .. }) if self.config.synproxy => {
-                tracing::warn!(why, "the kernel does not support SYNPROXY");
-                self.synproxy_error = Some(why);
-                self.config.synproxy = false;
-                tables.write_chains(&self.config).await
-            }
-            other => other,
+        let mut written = tables.write_chains(&self.config).await;
+        if let Err(BackendError::Refused { why, .. }) = &written
+            && self.config.synproxy
+        {
+            tracing::warn!(why, "the kernel does not support SYNPROXY");
+            self.synproxy_error = Some(why.clone());
+            self.config.synproxy = false;
+            written = tables.write_chains(&self.config).await;
         }
+        if let Err(BackendError::Refused { why, .. }) = &written
+            && self.config.filters_early
+        {
+            let without = RulesetConfig { filters_early: false, ..self.config.clone() };
+            tables.write_chains(&without).await?;
+            self.early_error = Some(why.clone());
+            self.config = without;
+            return Ok(());
+        }
+        written
     }
 
     /// Whether a service behind this host is shielded and the kernel can answer for it.
     pub(super) fn needs_synproxy(&self, shielded: &BTreeSet<Service>) -> bool {
-        self.synproxy_error.is_none()
-            && shielded.iter().any(|service| {
-                service.protocol == Protocol::TCP
-                    && kernel::is_forwarding(service.address)
-                    && !kernel::is_local(service.address)
-            })
+        self.synproxy_error.is_none() && has_forwarded_tcp_service(shielded)
     }
 
-    pub(super) fn ineffective_shield_reason(&self, service: Service) -> Option<String> {
-        if service.protocol != Protocol::TCP {
-            // Other protocols are shielded by the rules alone.
-            return None;
-        }
-        // SYN cookies are needed in both cases: an address can be ours without being on an interface, and its
-        // packets reach our TCP stack too.
-        let cookies = kernel::ensure_syn_cookies();
-        if kernel::is_local(service.address) {
-            return cookies.err();
-        }
-        if kernel::is_forwarding(service.address) {
-            return self.synproxy_error.as_ref().map(|why| {
-                format!(
-                    "the service is behind this host, and this kernel has no `SYNPROXY` to answer for it \
-                     (load it with `modprobe -a ipt_SYNPROXY ip6t_SYNPROXY`): {why}"
-                )
-            });
-        }
-        // No packets of this service pass this host, so nothing is missing.
-        None
+    /// Whether this host may translate the destination of a shield, and the kernel can filter before that.
+    pub(super) fn needs_early_filter(&self, shielded: &BTreeSet<Service>, floods: &BTreeSet<Set>) -> bool {
+        let has_shields = !shielded.is_empty() || !floods.is_empty();
+        has_shields && self.early_error.is_none() && kernel::forwards()
+    }
+
+    /// Returns why the shield of a service would miss packets whose destination is translated.
+    pub(super) fn early_filter_fault(&self, service: Service) -> Option<String> {
+        let why = self.early_error.as_ref().filter(|_| kernel::is_forwarding(service.address))?;
+        Some(format!(
+            "it misses published ports and NodePorts, since the kernel has refused the rules in the table raw \
+             (load it with `modprobe -a iptable_raw ip6table_raw`): {why}"
+        ))
     }
 
     /// Returns the configuration of the rules and the shielded services after `actions`.
@@ -82,6 +80,7 @@ impl Iptables {
         if shielded != self.shielded {
             config.synproxy = self.needs_synproxy(&shielded);
         }
+        config.filters_early = self.needs_early_filter(&shielded, &config.floods);
         (config, shielded)
     }
 

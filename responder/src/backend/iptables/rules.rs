@@ -10,9 +10,11 @@
 //! * No other program's chain is emptied. Each base chain gets one jump to ours, as its first rule.
 //! * Our chains never accept packets: those that they do not stop go on to the operator's own rules.
 
+mod early;
 mod floods;
 mod hooks;
 mod rates;
+mod syn_challenge;
 mod syn_proxy;
 
 use super::sets::{Family, Set};
@@ -22,7 +24,7 @@ use std::collections::BTreeSet;
 /// Prefix of all our chains' names.
 pub(super) const CHAIN_PREFIX: &str = "NETGUARD-";
 /// Incremented with every change of the rules below. Rules of another schema are replaced at the next start.
-const SCHEMA: u32 = 7;
+const SCHEMA: u32 = 8;
 
 /// Size of most sets and hashlimit tables that packets fill. If one is full, throttled sources lose
 /// connections and returning clients have to answer `SYNPROXY` again. Other clients are not affected.
@@ -99,8 +101,20 @@ const CHAINS: &[Chain] = &[
 /// Chains that exist only while `SYNPROXY` is needed.
 const SYNPROXY_CHAINS: &[Chain] = &[
     chain(Table::Filter, "NETGUARD-SYNPROXY", None),
-    chain(Table::Raw, "NETGUARD-UNTRACK", Some("PREROUTING")),
     chain(Table::Raw, "NETGUARD-UNTRACK-OUT", Some("OUTPUT")),
+];
+
+/// Name of the chain that filters floods before DNAT.
+pub(super) const EARLY: &str = "NETGUARD-EARLY";
+/// Chains that exist only while a host that forwards packets has shields.
+const EARLY_CHAINS: &[Chain] = &[
+    chain(Table::Filter, "NETGUARD-SYN-CHALLENGE", None),
+    chain(Table::Raw, EARLY, Some("PREROUTING")),
+    chain(Table::Raw, "NETGUARD-UDP-CHALLENGE", None),
+    chain(Table::Raw, "NETGUARD-UDP-RATE", None),
+    chain(Table::Raw, "NETGUARD-UDP-ADMIT", None),
+    chain(Table::Raw, "NETGUARD-UNSOLICITED", None),
+    chain(Table::Raw, "NETGUARD-CONNECTION-RATE", None),
 ];
 
 /// Chains that exist only while there are scoped blocks. They run before DNAT, where a packet still has the port that its
@@ -167,6 +181,8 @@ pub(super) struct RulesetConfig {
     pub throttle_per_minute: u32,
     /// Whether a service behind this host is shielded, so that `SYNPROXY` has to answer for it.
     pub synproxy: bool,
+    /// Whether floods are filtered before DNAT too.
+    pub filters_early: bool,
     /// The flood sets that have rules.
     pub floods: BTreeSet<Set>,
     /// The sets of scoped blocks.
@@ -178,7 +194,9 @@ impl RulesetConfig {
     pub(super) fn chains(&self) -> impl Iterator<Item = &'static Chain> {
         let decoys = (!self.treatment.decoys.is_empty()).then_some(&DECOYS);
         let scoped = if self.scoped.is_empty() { &[] } else { SCOPED_CHAINS };
-        CHAINS.iter().chain(decoys).chain(scoped).chain(if self.synproxy { SYNPROXY_CHAINS } else { &[] })
+        let early = if self.filters_early { EARLY_CHAINS } else { &[] };
+        let synproxy = if self.synproxy { SYNPROXY_CHAINS } else { &[] };
+        CHAINS.iter().chain(decoys).chain(scoped).chain(early).chain(synproxy)
     }
 
     /// Returns the jump to one of our chains, which is the first rule of the kernel's base chain.
@@ -208,15 +226,16 @@ impl RulesetConfig {
             "NETGUARD-RETRY" => rates::retry_rules(self.throttle_per_minute, family),
             "NETGUARD-OVER-RATE" => rates::over_rate_rules(family),
             "NETGUARD-RECORD-SENT" => rates::record_sent_rules(family),
-            "NETGUARD-UDP-CHALLENGE" => rates::udp_challenge_rules(family),
+            "NETGUARD-UDP-CHALLENGE" => rates::udp_challenge_rules(chain.table, family),
             "NETGUARD-UDP-ADMIT" => rates::udp_admit_rules(family),
-            "NETGUARD-UDP-RATE" => rates::udp_rate_rules(family),
+            "NETGUARD-UDP-RATE" => rates::udp_rate_rules(chain.table, family),
             "NETGUARD-RECORD-QUERIES" => floods::record_queries_rules(family),
-            "NETGUARD-UNSOLICITED" => floods::unsolicited_rules(family),
+            "NETGUARD-UNSOLICITED" => floods::unsolicited_rules(chain.table, family),
             "NETGUARD-ICMP-RATE" => floods::icmp_rate_rules(family),
-            "NETGUARD-CONNECTION-RATE" => floods::connection_rate_rules(family),
+            "NETGUARD-CONNECTION-RATE" => floods::connection_rate_rules(chain.table, family),
+            EARLY => self.early_rules(family),
+            "NETGUARD-SYN-CHALLENGE" => syn_challenge::syn_challenge_rules(family),
             "NETGUARD-SYNPROXY" => syn_proxy::syn_proxy_rules(family),
-            "NETGUARD-UNTRACK" => syn_proxy::untrack_rules(family),
             "NETGUARD-UNTRACK-OUT" => syn_proxy::untrack_output_rules(family),
             _ => Vec::new(),
         }

@@ -2,7 +2,8 @@
 
 use super::{
     rules::{
-        CHAIN_PREFIX, Chain, PROBES, RulesetConfig, Table, has_other_schema, name_of_comment, rate_of_name,
+        CHAIN_PREFIX, Chain, EARLY, PROBES, RulesetConfig, Table, has_other_schema, name_of_comment,
+        rate_of_name,
     },
     sets::{Family, Set},
 };
@@ -62,6 +63,11 @@ impl SavedTable {
     /// Whether the table has any chain of ours.
     pub(super) fn has_ours(&self) -> bool {
         self.chains.keys().any(|name| name.starts_with(CHAIN_PREFIX))
+    }
+
+    /// Whether the table has the chain that filters floods before DNAT.
+    pub(super) fn filters_early(&self) -> bool {
+        self.chains.contains_key(EARLY)
     }
 
     /// Returns the throttle rate in the rules.
@@ -308,6 +314,7 @@ mod tests {
         RulesetConfig {
             throttle_per_minute: 7,
             synproxy: false,
+            filters_early: false,
             floods: BTreeSet::new(),
             scoped: BTreeSet::new(),
             treatment: Treatment::default(),

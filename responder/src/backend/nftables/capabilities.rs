@@ -1,18 +1,14 @@
 //! Optional kernel features that the rules use.
 
-use super::{Nftables, kernel};
-use netguard_core::{net::Protocol, subject::Service};
+use super::Nftables;
+use crate::backend::shielded::has_forwarded_tcp_service;
+use netguard_core::subject::Service;
 use std::collections::BTreeSet;
 
 impl Nftables {
     /// Whether a service behind this host is shielded and the kernel can answer for it.
     pub(super) async fn needs_synproxy(&mut self, shielded: &BTreeSet<Service>) -> bool {
-        let behind = shielded.iter().any(|service| {
-            service.protocol == Protocol::TCP
-                && kernel::is_forwarding(service.address)
-                && !kernel::is_local(service.address)
-        });
-        behind && self.has_synproxy().await.is_ok()
+        has_forwarded_tcp_service(shielded) && self.has_synproxy().await.is_ok()
     }
 
     pub(super) async fn has_synproxy(&mut self) -> Result<(), String> {
@@ -24,8 +20,8 @@ impl Nftables {
             add rule inet netguard_probe forward meta l4proto 6 ct state invalid,untracked synproxy mss 1460 wscale 7 timestamp sack-perm\n";
         let answer = self.nft.check(probe).await.map_err(|error| {
             format!(
-                "the service is behind this host, and this kernel has no `synproxy` to answer for it \
-                 (load it with `modprobe nft_synproxy`): {error}"
+                "this kernel has no `synproxy`, so new clients of a shielded service behind this host have to repeat \
+                 their SYN (load it with `modprobe nft_synproxy`): {error}"
             )
         });
         self.synproxy.insert(answer).clone()
@@ -49,23 +45,5 @@ impl Nftables {
             );
         }
         *self.supports_sharding.insert(answer.is_ok())
-    }
-
-    pub(super) async fn ineffective_shield_reason(&mut self, service: Service) -> Option<String> {
-        if service.protocol != Protocol::TCP {
-            // Other protocols are shielded by the rules alone.
-            return None;
-        }
-        // SYN cookies are needed in both cases: an address can be ours without being on an interface, and its
-        // packets reach our TCP stack too.
-        let cookies = kernel::ensure_syn_cookies();
-        if kernel::is_local(service.address) {
-            return cookies.err();
-        }
-        if kernel::is_forwarding(service.address) {
-            return self.has_synproxy().await.err();
-        }
-        // No packets of this service pass this host, so nothing is missing.
-        None
     }
 }

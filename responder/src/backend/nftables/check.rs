@@ -77,7 +77,8 @@ fn table_state(nftables: &mut Nftables) -> Result<String, String> {
     };
     let config = RulesetConfig {
         throttle_per_minute: listing.throttle_per_minute().unwrap_or(20),
-        synproxy: listing.has_chain(&super::UNTRACK),
+        synproxy: listing.has_chain(&super::UNTRACK_OUTPUT),
+        forwards: kernel::forwards(),
         on_demand_sets: listing.on_demand_sets(),
         flood_sets: listing.flood_sets(),
         sharded: listing.sharded_sets(),

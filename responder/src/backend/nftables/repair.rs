@@ -6,12 +6,12 @@ use super::{
     management::management_peers_script,
     on_demand_sets,
     read::oversized_sets,
-    ruleset::{RulesetConfig, TABLE, UNTRACK, optional_lookups},
+    ruleset::{RulesetConfig, TABLE, UNTRACK_OUTPUT, optional_lookups},
     script,
     sentinels::Sentinels,
     sets::Set,
 };
-use crate::backend::{BackendError, Survey, add_flood_sets, shielded::shielded_services};
+use crate::backend::{BackendError, Survey, add_flood_sets, kernel, shielded::shielded_services};
 use netguard_core::{
     plan::{Action, Actual},
     time::Timestamp,
@@ -51,6 +51,7 @@ impl Nftables {
         self.count_elements(&elements);
         // The elements determine which rules are needed.
         self.shielded = shielded_services(elements.keys());
+        self.config.forwards = kernel::forwards();
         let mut floods = BTreeSet::new();
         add_flood_sets(&mut floods, elements.keys(), flood_set);
         match &listing {
@@ -116,7 +117,7 @@ impl Nftables {
         let faults = listing.faults(&self.config);
         // The rules for an empty set only cost time.
         let is_over = |set: &Set| !self.counts.contains_key(set);
-        let has_unused = (!self.config.synproxy && listing.has_chain(&UNTRACK))
+        let has_unused = (!self.config.synproxy && listing.has_chain(&UNTRACK_OUTPUT))
             || listing.has_other_schema()
             || self.config.flood_sets != floods
             || self.config.on_demand_sets.iter().any(is_over);

@@ -15,10 +15,12 @@
 
 mod datagrams;
 mod dynamic_sets;
+mod early;
 mod floods;
 mod rule;
 mod rules;
 mod set_matches;
+mod stage;
 mod syn_proxy;
 mod throttles;
 
@@ -40,7 +42,7 @@ pub(super) const TABLE: &str = "netguard";
 /// Name of the table that exists while enforcement is switched off on this host (`netguard-responder flush`).
 pub(super) const OFF_TABLE: &str = "netguard_off";
 /// Incremented with every change of the rules below. A table of another schema is replaced at the next start.
-const SCHEMA: u32 = 11;
+const SCHEMA: u32 = 12;
 
 /// How often the kernel frees the expired elements of decisions.
 const COLLECTION: &str = "gc-interval 1m;";
@@ -97,11 +99,20 @@ const UDP_RATE: Chain = Chain::new("udp_rate", None);
 /// Admits sources that sent a second packet.
 const UDP_ADMIT: Chain = Chain::new("udp_admit", None);
 /// Hooked in before connection tracking (priority -200), where `notrack` works.
-pub(super) const UNTRACK: Chain = Chain::new("untrack", Some(("prerouting", -300)));
-
-const UNTRACK_OUTPUT: Chain = Chain::new("untrack_output", Some(("output", -300)));
+pub(super) const UNTRACK_OUTPUT: Chain = Chain::new("untrack_output", Some(("output", -300)));
 /// Chains that exist only while `synproxy` is needed.
-const SYNPROXY_CHAINS: &[Chain] = &[UNTRACK, UNTRACK_OUTPUT];
+const SYNPROXY_CHAINS: &[Chain] = &[UNTRACK_OUTPUT];
+/// Lets forwarded SYNs to shielded services pass once their source has repeated one.
+const SYN_CHALLENGE: Chain = Chain::new("syn_challenge", None);
+/// Filter floods before DNAT. `scoped` jumps to the last one.
+const EARLY_CHAINS: [Chain; 6] = [
+    Chain::new("early_udp_rate", None),
+    Chain::new("early_udp_admit", None),
+    Chain::new("early_udp_challenge", None),
+    Chain::new("early_unsolicited", None),
+    Chain::new("early_connection_rate", None),
+    Chain::new("early", None),
+];
 
 /// Chains for floods, by the kind of packets; the first one records the queries of hosts under attack.
 const RECORD_QUERIES: Chain = Chain::new("record_queries", None);
@@ -124,6 +135,7 @@ const CALLED_CHAINS: &[Chain] = &[
     CONNECTION_RATE,
     FRAGMENT_RATE,
     SYN_PROXY,
+    SYN_CHALLENGE,
     RECORD_SENT,
     RECORD_SERVED,
     MANAGEMENT,
@@ -152,6 +164,8 @@ pub(super) struct RulesetConfig {
     pub throttle_per_minute: u32,
     /// Whether a service behind this host is shielded, so that `synproxy` has to answer for it.
     pub synproxy: bool,
+    /// Whether this host forwards packets, and so may translate the destination of a shielded service.
+    pub forwards: bool,
     /// On-demand sets that exist: one for each prefix length and each flood signature in use.
     pub on_demand_sets: BTreeSet<Set>,
     /// The flood sets among them that have rules, because their packets pass this host.
@@ -175,6 +189,7 @@ impl Default for RulesetConfig {
         Self {
             throttle_per_minute: Policy::default().throttle_per_minute,
             synproxy: false,
+            forwards: false,
             on_demand_sets: BTreeSet::new(),
             flood_sets: BTreeSet::new(),
             sharded: ShardedSets::default(),
@@ -218,6 +233,7 @@ impl RulesetConfig {
             .cloned()
             .chain(self.all_shard_chains())
             .chain(GROUP_CHAINS)
+            .chain(EARLY_CHAINS)
             .chain(others.cloned())
     }
 

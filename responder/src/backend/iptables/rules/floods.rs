@@ -3,8 +3,8 @@
 //! of its own.
 
 use super::{
-    NEW_TCP, Rule,
-    rates::{hashlimit_options, reply_match},
+    NEW_TCP, Rule, Table,
+    rates::{hashlimit_options, rate_name, reply_match},
 };
 use crate::backend::{
     iptables::sets::{Family, Set},
@@ -131,10 +131,10 @@ pub(super) fn record_queries_rules(family: Family) -> Vec<Rule> {
     ]
 }
 
-pub(super) fn unsolicited_rules(family: Family) -> Vec<Rule> {
+pub(super) fn unsolicited_rules(table: Table, family: Family) -> Vec<Rule> {
     let proven = format!("-p tcp -m set --match-set netguard-proven{} src", family.digit());
     vec![
-        Rule::new("reply", &reply_match(family), "-j RETURN"),
+        Rule::new("reply", &reply_match(table, family), "-j RETURN"),
         // A refused connection is answered with RST, which must reach the host. Its source is known from
         // earlier connections.
         Rule::new("proven", &proven, "-j RETURN"),
@@ -160,7 +160,8 @@ pub(super) fn icmp_rate_rules(family: Family) -> Vec<Rule> {
             "-p ipv6-icmp -m icmp6 --icmpv6-type 128"
         }
     };
-    let over = over_rate_match("messages", ICMP_PER_SOURCE, ICMP_BURST, ICMP_EXPIRES_MS, family);
+    let name = rate_name("messages", Table::Filter, family);
+    let over = over_rate_match(&name, ICMP_PER_SOURCE, ICMP_BURST, ICMP_EXPIRES_MS, family);
     rules.extend([
         Rule::new("dropped, over rate of source", &over, "-j DROP"),
         Rule::new("echo", echo, "-g NETGUARD-UDP-CHALLENGE"),
@@ -174,13 +175,14 @@ pub(super) fn icmp_rate_rules(family: Family) -> Vec<Rule> {
     rules
 }
 
-pub(super) fn connection_rate_rules(family: Family) -> Vec<Rule> {
+pub(super) fn connection_rate_rules(table: Table, family: Family) -> Vec<Rule> {
+    let name = rate_name("openings", table, family);
     let over =
-        over_rate_match("openings", CONNECTIONS_PER_SOURCE, CONNECTION_BURST, CONNECTIONS_EXPIRE_MS, family);
+        over_rate_match(&name, CONNECTIONS_PER_SOURCE, CONNECTION_BURST, CONNECTIONS_EXPIRE_MS, family);
     vec![Rule::new("dropped, over rate of source", &over, "-j DROP")]
 }
 
 fn over_rate_match(name: &str, per_second: u32, burst: u32, expires_ms: u32, family: Family) -> String {
-    let table = hashlimit_options(&format!("{name}{}", family.digit()), COUNTED_SOURCES, expires_ms, family);
+    let table = hashlimit_options(name, COUNTED_SOURCES, expires_ms, family);
     format!("-m hashlimit --hashlimit-above {per_second}/second --hashlimit-burst {burst} {table}")
 }

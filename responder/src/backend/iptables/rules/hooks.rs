@@ -1,6 +1,6 @@
 //! Rules for packets to, through and from this host, and those that end the packets of blocked sources.
 
-use super::{NEW_TCP, PROBES, Rule, RulesetConfig, floods, in_set, in_set_uncounted};
+use super::{NEW_TCP, PROBES, Rule, RulesetConfig, floods, in_set, in_set_uncounted, syn_challenge};
 use crate::{
     backend::{Refusal, iptables::sets::Family},
     probe::{SOURCE4, SOURCE6},
@@ -68,6 +68,7 @@ impl RulesetConfig {
                 format!("-p tcp {}", in_set_uncounted(&format!("shield{}", family.digit()), "dst,dst"));
             rules.push(Rule::new("shield", &shielded, "-j NETGUARD-SYNPROXY"));
         }
+        rules.extend(self.filters_early.then(|| syn_challenge::noted_syn_rule(family)));
         rules.extend(sent_to_throttled_rules(family));
         rules
     }
@@ -121,7 +122,7 @@ impl RulesetConfig {
         })
     }
 
-    fn flood_rules(&self, family: Family) -> impl Iterator<Item = Rule> {
+    pub(super) fn flood_rules(&self, family: Family) -> impl Iterator<Item = Rule> {
         self.floods.iter().copied().filter(move |set| set.family == family).flat_map(floods::flood_rules)
     }
 
@@ -131,7 +132,7 @@ impl RulesetConfig {
     }
 }
 
-fn loopback_rule(family: Family) -> Rule {
+pub(super) fn loopback_rule(family: Family) -> Rule {
     // Only the responder's own probes are filtered on loopback.
     let probe_source = match family {
         Family::V4 => format!("{SOURCE4}/32"),
@@ -161,7 +162,7 @@ pub(super) fn source_rules(family: Family, if_blocked: &str) -> Vec<Rule> {
 }
 
 /// Returns the rule for datagrams to shielded services.
-fn datagram_rule(family: Family) -> Rule {
+pub(super) fn datagram_rule(family: Family) -> Rule {
     let shielded = in_set_uncounted(&format!("shield{}", family.digit()), "dst,dst");
     Rule::new("datagrams", &format!("-p udp {shielded}"), "-j NETGUARD-UDP-CHALLENGE")
 }

@@ -1,6 +1,6 @@
 //! Rules that limit rates: new connections of throttled sources, and datagrams to shielded services.
 
-use super::{DYNAMIC_SIZE, Rule, in_set};
+use super::{DYNAMIC_SIZE, Rule, Table, in_set};
 use crate::backend::{
     iptables::sets::Family,
     limits::{
@@ -91,10 +91,21 @@ pub(super) fn hashlimit_options(name: &str, size: u32, expires_ms: u32, family: 
     )
 }
 
+/// Returns the name of a rate. A packet can pass both `raw` and `filter`, so each of them counts its own.
+pub(super) fn rate_name(name: &str, table: Table, family: Family) -> String {
+    let prefix = if table == Table::Raw { "early-" } else { "" };
+    format!("{prefix}{name}{}", family.digit())
+}
+
 /// Matches replies to what was recently sent to a source.
-pub(super) fn reply_match(family: Family) -> String {
+pub(super) fn reply_match(table: Table, family: Family) -> String {
     let f = family.digit();
-    format!("-m set --match-set netguard-sent{f} src,src -m set --match-set netguard-asked{f} src,dst")
+    let from_queried = format!("-m set --match-set netguard-sent{f} src,src");
+    if table == Table::Raw {
+        // A reply to a masqueraded query does not have its final port yet.
+        return from_queried;
+    }
+    format!("{from_queried} -m set --match-set netguard-asked{f} src,dst")
 }
 
 /// Matches a repeated connection attempt: the limit for the same addresses and ports is one, which the first
@@ -111,14 +122,14 @@ fn retry_match(family: Family) -> String {
 /// A datagram does not prove that its source is real, but a client whose first datagram is dropped sends
 /// another one. A flood from random sources hardly ever repeats a source while it is remembered. If a flood
 /// repeats a single spoofed source, `NETGUARD-UDP-RATE` limits it.
-pub(super) fn udp_challenge_rules(family: Family) -> Vec<Rule> {
+pub(super) fn udp_challenge_rules(table: Table, family: Family) -> Vec<Rule> {
     let f = family.digit();
     let from = |set: &str| format!("-m set --match-set netguard-{set}{f} src");
     let into = |set: &str, how: &str| format!("-j SET --add-set netguard-{set}{f} src{how}");
     vec![
         // The sets have entries for these hosts only while a flood of any packets to a whole host is held
         // off.
-        Rule::new("reply", &reply_match(family), "-j RETURN"),
+        Rule::new("reply", &reply_match(table, family), "-j RETURN"),
         Rule::new("proven", &from("proven"), "-g NETGUARD-UDP-RATE"),
         Rule::new("admitted, renew", &from("known"), &into("known", " --exist")),
         Rule::new("admitted", &from("known"), "-g NETGUARD-UDP-RATE"),
@@ -145,11 +156,11 @@ pub(super) fn udp_admit_rules(family: Family) -> Vec<Rule> {
     ]
 }
 
-pub(super) fn udp_rate_rules(family: Family) -> Vec<Rule> {
+pub(super) fn udp_rate_rules(table: Table, family: Family) -> Vec<Rule> {
     let limit = format!(
         "-m hashlimit --hashlimit-above {DATAGRAMS_PER_SOURCE}/second --hashlimit-burst {DATAGRAMS_PER_SOURCE} {}",
         hashlimit_options(
-            &format!("datagrams{}", family.digit()),
+            &rate_name("datagrams", table, family),
             DATAGRAM_SOURCES,
             ATTEMPT_EXPIRES_MS,
             family
@@ -192,7 +203,7 @@ pub(super) fn throttle_rules(family: Family) -> Vec<Rule> {
             rules.push(Rule::new("icmp replies", "-p ipv6-icmp -m icmp6 ! --icmpv6-type 128", "-j RETURN"));
         }
     }
-    rules.push(Rule::new("existing", &reply_match(family), "-j RETURN"));
+    rules.push(Rule::new("existing", &reply_match(Table::Filter, family), "-j RETURN"));
     rules.push(Rule::new("new", "", "-g NETGUARD-RATE"));
     rules
 }

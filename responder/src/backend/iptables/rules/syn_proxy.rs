@@ -1,7 +1,7 @@
 //! Rules that let `SYNPROXY` complete handshakes for shielded services behind this host, as in the nftables
 //! ruleset, which explains them.
 
-use super::{NEW_TCP, Rule, in_set, in_set_uncounted};
+use super::{Rule, in_set, in_set_uncounted};
 use crate::backend::iptables::sets::Family;
 
 const BARE_ACK: &str = "-p tcp -m tcp --tcp-flags FIN,SYN,RST,PSH,ACK ACK";
@@ -12,24 +12,9 @@ const SYNPROXY: &str = "-j SYNPROXY --sack-perm --timestamp --wscale 7 --mss 146
 pub(super) fn syn_proxy_rules(family: Family) -> Vec<Rule> {
     vec![
         Rule::new("proven", &proven(family), "-j RETURN"),
-        Rule::new("proxied", "-p tcp -m conntrack --ctstate INVALID,UNTRACKED", SYNPROXY),
-        // For nf_conntrack_tcp_loose=1 (the kernel's default), which classifies the client's ACK as new instead
-        // of invalid.
-        Rule::new(
-            "proxied, loose",
-            "-p tcp -m conntrack --ctstate NEW -m tcp --tcp-flags SYN,RST,ACK ACK",
-            SYNPROXY,
-        ),
+        Rule::new("translated", "-m conntrack --ctstate DNAT", "-j RETURN"),
+        Rule::new("proxied", "-p tcp -m conntrack --ctstate NEW,INVALID,UNTRACKED", SYNPROXY),
         Rule::new("stray", "-p tcp -m conntrack --ctstate INVALID", "-j DROP"),
-    ]
-}
-
-/// Returns the rules that keep unanswered SYNs out of the connection tracking table.
-pub(super) fn untrack_rules(family: Family) -> Vec<Rule> {
-    let to_service = format!("{NEW_TCP} {} -m addrtype ! --dst-type LOCAL", shielded(family));
-    vec![
-        Rule::new("proven", &format!("{NEW_TCP} {}", proven(family)), "-j RETURN"),
-        Rule::new("shield", &to_service, "-j CT --notrack"),
     ]
 }
 

@@ -22,6 +22,7 @@ fn rule_names_are_unique_in_each_chain_and_comments_are_short_enough() {
         scoped: BTreeSet::new(),
         throttle_per_minute: 60_000,
         synproxy: true,
+        filters_early: true,
         floods: floods.collect(),
         treatment,
     };
@@ -59,12 +60,13 @@ fn the_rules_are_those_of_this_schema() {
     let default = RulesetConfig {
         throttle_per_minute: 20,
         synproxy: false,
+        filters_early: false,
         floods: BTreeSet::new(),
         scoped: BTreeSet::new(),
         treatment: Treatment::default(),
     };
     let treatment = Treatment { action: Refusal::Reject, log: Some(Log::default()), ..Treatment::default() };
-    let all_features = RulesetConfig { synproxy: true, treatment, ..default.clone() };
+    let all_features = RulesetConfig { synproxy: true, filters_early: true, treatment, ..default.clone() };
     for (found, expected) in [
         (new_table(&default, Table::Filter, Family::V4), include_str!("expected/default4.rules")),
         (new_table(&default, Table::Filter, Family::V6), include_str!("expected/default6.rules")),

@@ -41,6 +41,11 @@ const DYNAMIC_SETS: &[(&str, &str)] = &[
     ("icmp_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10s; gc-interval 3s;"),
     ("connection_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 1m; gc-interval 10s;"),
     ("connection_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 1m; gc-interval 10s;"),
+    // The same rates before DNAT.
+    ("early_udp_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10s; gc-interval 3s;"),
+    ("early_udp_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10s; gc-interval 3s;"),
+    ("early_connection_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 1m; gc-interval 10s;"),
+    ("early_connection_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 1m; gc-interval 10s;"),
     ("sent4_other", "type ipv4_addr . inet_proto; flags dynamic, timeout; timeout 3m; gc-interval 10s;"),
     ("sent6_other", "type ipv6_addr . inet_proto; flags dynamic, timeout; timeout 3m; gc-interval 10s;"),
 ];
@@ -53,7 +58,15 @@ const UDP_SEEN_ONCE_SETS: &[(&str, &str)] = &[
     ("udp_seen_once6", "type ipv6_addr; flags dynamic, timeout; timeout 6s;"),
 ];
 
-/// Sources that repeated such a datagram. Forged sources are admitted by chance: 120 a second in a flood of
+/// The sources of SYNs that were addressed to a shielded service before DNAT. An entry is needed only until its
+/// packet reaches `forward`. A mark on the packet would do the same, but routing rules and network plugins own the
+/// marks.
+const SHIELDED_SYN_SETS: &[(&str, &str)] = &[
+    ("shielded_syn4", "type ipv4_addr . inet_service; flags dynamic, timeout; timeout 1s;"),
+    ("shielded_syn6", "type ipv6_addr . inet_service; flags dynamic, timeout; timeout 1s;"),
+];
+
+/// Sources that repeated a dropped packet. Forged sources are admitted by chance: 120 a second in a flood of
 /// 300,000 packets a second from random IPv4 addresses (the flood's rate, times the number of remembered
 /// sources, divided by 2³²).
 const UDP_ADMITTED_SETS: &[(&str, &str)] = &[
@@ -90,6 +103,7 @@ pub(super) fn dynamic_sets(seen_once: u32) -> impl Iterator<Item = (&'static str
     };
     sized(DYNAMIC_SETS, DYNAMIC_SET_SIZE)
         .chain(sized(UDP_SEEN_ONCE_SETS, seen_once))
+        .chain(sized(SHIELDED_SYN_SETS, seen_once))
         .chain(sized(STOPPED_SETS, STOPPED_SET_SIZE))
         .chain(sized(SENT_SETS, seen_once))
         .chain(sized(UDP_ADMITTED_SETS, (seen_once / 4).max(1)))

@@ -13,6 +13,7 @@ use super::{
     datagrams::{DROP, drop_over_rate},
     rule::{Rule, Rules},
     rules::{NEW_TCP, TCP},
+    stage::Stage,
 };
 use crate::backend::{
     kernel::REPLY_TIMEOUT_SECONDS,
@@ -111,11 +112,15 @@ impl RulesetConfig {
     }
 
     /// Returns the rules for traffic to the hosts under attack.
-    pub(super) fn flood_rules(&self) -> Rules {
+    pub(super) fn flood_rules(&self, stage: Stage) -> Rules {
         let of_set = |set: Set| {
-            flood_expressions(set).into_iter().enumerate().map(move |(number, (packets, chain))| Rule {
+            let numbered = flood_expressions(set).into_iter().enumerate();
+            // ICMP has no ports that could be published.
+            let filtered =
+                numbered.filter(move |(_, (_, chain))| stage == Stage::Late || *chain != "icmp_rate");
+            filtered.map(move |(number, (packets, chain))| Rule {
                 name: format!("{} {number}", set.name()),
-                statement: format!("{packets} {} jump {chain}", to_elements(set)),
+                statement: format!("{packets} {} jump {}", to_elements(set), stage.name(chain)),
             })
         };
         self.flood_sets.iter().copied().flat_map(of_set).collect()
@@ -143,9 +148,9 @@ impl RulesetConfig {
             .rule("sent$v other", "update @sent$v_other { $ip daddr . meta l4proto }")
     }
 
-    pub(super) fn unsolicited_rules() -> Rules {
+    pub(super) fn unsolicited_rules(stage: Stage) -> Rules {
         Rules::default()
-            .rule("reply$v", "$ip saddr . meta l4proto . th sport . th dport @sent$v return")
+            .rule("reply$v", stage.reply_rule())
             // A refused connection is answered with RST, which must reach the host. Its source is known from
             // earlier connections.
             .rule("proven$v", format!("{TCP} $source @proven$v return"))
@@ -168,11 +173,9 @@ impl RulesetConfig {
             .rule("too many", DROP)
     }
 
-    pub(super) fn connection_rate_rules() -> Rules {
-        Rules::default().rule(
-            "over rate$v",
-            drop_over_rate("connection_rate$v", CONNECTIONS_PER_SOURCE, CONNECTION_BURST),
-        )
+    pub(super) fn connection_rate_rules(stage: Stage) -> Rules {
+        let set = stage.name("connection_rate$v");
+        Rules::default().rule("over rate$v", drop_over_rate(&set, CONNECTIONS_PER_SOURCE, CONNECTION_BURST))
     }
 
     pub(super) fn fragment_rate_rules() -> Rules {

@@ -4,6 +4,7 @@ use super::{
     Chain, RulesetConfig,
     rule::Rules,
     set_matches::{BLOCKED, OUTGOING, SCOPED, SENT_TO_THROTTLED, SetMatch, THROTTLED},
+    stage::Stage,
 };
 use crate::{
     backend::{Log, Refusal, nftables::sets::Set},
@@ -21,7 +22,7 @@ pub(super) const NEW_TCP: &str = "tcp flags & (syn | ack) == syn";
 const DATA: &str = "tcp flags & (syn | rst | psh | ack) == psh | ack";
 /// Protocols are matched by number, because nft looks up names in /etc/protocols, which small images lack.
 pub(super) const TCP: &str = "meta l4proto 6";
-const UDP: &str = "meta l4proto 17";
+pub(super) const UDP: &str = "meta l4proto 17";
 /// Packets to a shielded service.
 pub(super) const TO_SHIELDED: &str = "$ip daddr . meta l4proto . th dport @shield$v";
 
@@ -57,16 +58,22 @@ impl RulesetConfig {
             "stop" => self.stop_rules(self.treatment.action),
             "throttle" => self.throttle_rules(),
             "record_sent" => Self::record_sent_rules(),
-            "udp_challenge" => Self::udp_challenge_rules(),
-            "udp_admit" => Self::udp_admit_rules(),
-            "udp_rate" => Self::udp_rate_rules(),
+            "udp_challenge" => Self::udp_challenge_rules(Stage::Late),
+            "udp_admit" => Self::udp_admit_rules(Stage::Late),
+            "udp_rate" => Self::udp_rate_rules(Stage::Late),
+            "early" => self.early_rules(),
+            "early_udp_challenge" => Self::udp_challenge_rules(Stage::Early),
+            "early_udp_admit" => Self::udp_admit_rules(Stage::Early),
+            "early_udp_rate" => Self::udp_rate_rules(Stage::Early),
+            "early_unsolicited" => Self::unsolicited_rules(Stage::Early),
+            "early_connection_rate" => Self::connection_rate_rules(Stage::Early),
+            "syn_challenge" => Self::syn_challenge_rules(),
             "syn_proxy" => self.syn_proxy_rules(),
-            "untrack" => Self::untrack_rules(),
             "untrack_output" => Self::untrack_output_rules(),
             "record_queries" => Self::record_queries_rules(),
-            "unsolicited" => Self::unsolicited_rules(),
+            "unsolicited" => Self::unsolicited_rules(Stage::Late),
             "icmp_rate" => Self::icmp_rate_rules(),
-            "connection_rate" => Self::connection_rate_rules(),
+            "connection_rate" => Self::connection_rate_rules(Stage::Late),
             "fragment_rate" => Self::fragment_rate_rules(),
             "fragments" => self.fragment_rules(),
             _ => Self::shard_rule(chain),
@@ -91,11 +98,11 @@ impl RulesetConfig {
             .rule("datagrams$v", format!("{UDP} {TO_SHIELDED} jump udp_challenge"));
         sources
             .rules(Self::exemption_rules("accept"))
-            .rules(self.flood_rules())
+            .rules(self.flood_rules(Stage::Late))
             .rules_if(self.has_shields(), shields)
     }
 
-    fn has_shields(&self) -> bool {
+    pub(super) fn has_shields(&self) -> bool {
         Set::ALWAYS.iter().any(|set| set.verb() == Verb::Shield && !self.idle_sets.contains(set))
     }
 
@@ -147,6 +154,7 @@ impl RulesetConfig {
             .flat_map(|group| group.numbers().iter().map(move |port| format!("{port} : jump at_{group}")));
         Rules::default()
             .rule("without ports", "meta l4proto != 6 meta l4proto != 17 accept")
+            .rules_if(self.filters_early(), Rules::default().rule("shields", "jump early"))
             .rules(self.decoy_rules("fib daddr type local "))
             .rule("groups", format!("th dport vmap {{ {} }}", Vec::from_iter(jumps).join(", ")))
             .rules(self.lookup_rules(SCOPED))
@@ -155,10 +163,14 @@ impl RulesetConfig {
     fn forward_rules(&self) -> Rules {
         let shields = Rules::default()
             .rule("datagrams$v", format!("{UDP} {TO_SHIELDED} jump udp_challenge"))
-            .rule("shield$v", format!("{TCP} {TO_SHIELDED} jump syn_proxy"));
+            .rule("shield$v", format!("{TCP} {TO_SHIELDED} jump syn_proxy"))
+            .rule(
+                "noted syn$v",
+                format!("{NEW_TCP} $ip saddr . th sport @shielded_syn$v jump syn_challenge"),
+            );
         self.source_rules()
             .rules(self.sent_packet_rules("jump"))
-            .rules(self.flood_rules())
+            .rules(self.flood_rules(Stage::Late))
             .rules_if(self.has_shields(), shields)
     }
 

@@ -1,11 +1,10 @@
 //! Rules that let `synproxy` complete handshakes for shielded services behind this host. They are the only ones
 //! that need connection tracking.
+//!
+//! SYNs are tracked, since DNAT skips those that are not. The kernel stores a connection only once its first packet
+//! has left, so a SYN that `synproxy` answers takes no place in the table.
 
-use super::{
-    RulesetConfig,
-    rule::Rules,
-    rules::{NEW_TCP, TO_SHIELDED},
-};
+use super::{RulesetConfig, rule::Rules, rules::TO_SHIELDED};
 
 const BARE_ACK: &str = "tcp flags & (fin | syn | rst | psh | ack) == ack";
 const ANSWER: &str = "counter name \"proxied\" synproxy mss 1460 wscale 7 timestamp sack-perm";
@@ -19,18 +18,10 @@ impl RulesetConfig {
         }
         Rules::default()
             .rule("proven$v", "$source @proven$v return")
-            .rule("handshake", format!("ct state invalid,untracked {ANSWER}"))
-            // For nf_conntrack_tcp_loose=1 (the kernel's default), which classifies the client's ACK as new
-            // instead of invalid.
-            .rule("handshake, loose", format!("ct state new tcp flags & (syn | rst | ack) == ack {ANSWER}"))
+            .rule("translated", "ct status dnat return")
+            // The client's ACK is new with nf_conntrack_tcp_loose=1 (the kernel's default), and invalid without.
+            .rule("handshake", format!("ct state new,invalid,untracked {ANSWER}"))
             .rule("stray", "ct state invalid drop")
-    }
-
-    /// Returns the rules that keep unanswered SYNs out of the connection tracking table.
-    pub(super) fn untrack_rules() -> Rules {
-        Rules::default()
-            .rule("proven$v", format!("{NEW_TCP} $source @proven$v return"))
-            .rule("shield$v", format!("{NEW_TCP} {TO_SHIELDED} fib daddr type != local notrack"))
     }
 
     /// Returns the rules for the ACK by which `synproxy` completes the handshake with the service.

@@ -17,6 +17,7 @@ fn the_rules_are_those_of_this_schema() {
     let all_features = RulesetConfig {
         throttle_per_minute: 60,
         synproxy: true,
+        forwards: true,
         on_demand_sets: &sets(&["block4_24", "throttle6_48", "block4_at_8081"]) | &flood_sets,
         flood_sets,
         idle_sets: BTreeSet::new(),
