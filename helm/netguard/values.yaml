@@ -30,6 +30,9 @@ telemetry:
   logFormat: json
   # -- Destination of traces, such as http://otel-collector.observability.svc:4317. By default traces are not sent
   otlpEndpoint: ""
+  # -- URL of a trace in your tracing system, such as https://jaeger.example.org/trace/{trace_id}. `explain` and the
+  # console then link to the trace of each decision
+  traceUrl: ""
   # -- Share of the traces without a decision that is sent, from 0 to 1, by default 0.001. Traces of decisions are
   # always sent
   sample: null

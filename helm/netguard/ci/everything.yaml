@@ -12,6 +12,7 @@ telemetry:
   log: info,netguard_coordinator=debug
   logFormat: text
   otlpEndpoint: http://otel-collector.observability.svc:4317
+  traceUrl: https://jaeger.example.org/trace/{trace_id}
   sample: 0.01
 policy:
   mode: enforce

@@ -56,6 +56,20 @@ telemetry:
   {{- end }}
 {{- end }}
 
+{{/* The variables from which a program takes the `k8s.*` attributes of its spans. */}}
+{{- define "netguard.podVariables" -}}
+- {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+- {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+- {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+- {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+{{- end }}
+
+{{/* The port that a URL leads to. */}}
+{{- define "netguard.portOfUrl" -}}
+{{- $url := urlParse . }}
+{{- regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default (ternary "443" "80" (eq $url.scheme "https")) }}
+{{- end }}
+
 {{/* The user's part of a configuration file. A setting that occurs twice would keep the program from starting. Parameters: own (the chart's part), config, value (the name of the value with config). */}}
 {{- define "netguard.furtherConfig" -}}
 {{- $own := fromYaml .own }}

@@ -81,6 +81,7 @@ spec:
           command: [/usr/bin/netguard-{{ .role }}]
           args: [run, --config=/etc/netguard/{{ .role }}.yaml]
           env:
+            {{- include "netguard.podVariables" . | nindent 12 }}
             - name: HOST_IP
               valueFrom:
                 fieldRef:

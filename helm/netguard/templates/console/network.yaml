@@ -89,11 +89,10 @@ spec:
     - ports:
         {{- include "netguard.dnsPorts" . | nindent 8 }}
         {{- with .Values.telemetry.otlpEndpoint }}
-        - port: {{ regexFind "[0-9]+$" . | default "4317" }}
+        - port: {{ include "netguard.portOfUrl" . }}
         {{- end }}
         {{- with dig "assistant" "url" "" .Values.console.config }}
-        {{- $url := urlParse . }}
-        - port: {{ regexFind "[0-9]+$" (trimPrefix $url.hostname $url.host) | default (ternary "443" "80" (eq $url.scheme "https")) }}
+        - port: {{ include "netguard.portOfUrl" . }}
         {{- end }}
 {{- end }}
 {{- end }}

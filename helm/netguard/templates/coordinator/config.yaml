@@ -59,6 +59,9 @@ feeds:
   proxy: {{ . | quote }}
   {{- end }}
 {{ include "netguard.telemetry" . }}
+  {{- with .Values.telemetry.traceUrl }}
+  trace_url: {{ . | quote }}
+  {{- end }}
 {{- end }}
 {{- $name := include "netguard.name" . }}
 {{- $config := include "netguard.coordinatorConfig" . }}

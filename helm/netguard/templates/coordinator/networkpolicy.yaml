@@ -43,7 +43,7 @@ spec:
         - port: 443
         - port: 6443
         {{- with .Values.telemetry.otlpEndpoint }}
-        - port: {{ regexFind "[0-9]+$" . | default "4317" }}
+        - port: {{ include "netguard.portOfUrl" . }}
         {{- end }}
         {{- $syslog := dig "events" "syslog" "" .Values.coordinator.config }}
         {{- if regexMatch "^(tcp|udp)://" $syslog }}

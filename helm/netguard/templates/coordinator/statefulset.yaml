@@ -79,6 +79,7 @@ spec:
           command: [/usr/bin/netguard-coordinator]
           args: [run, --config=/etc/netguard/coordinator.yaml]
           env:
+            {{- include "netguard.podVariables" . | nindent 12 }}
             - name: POD_NAME
               valueFrom:
                 fieldRef:
