@@ -11,6 +11,7 @@ mod decoys;
 mod feeds;
 mod help;
 mod hosts;
+mod login;
 mod members;
 mod models;
 mod names;
@@ -31,6 +32,7 @@ pub(crate) use content::ContentCommand;
 pub(crate) use decoys::{DecoyCommand, HoneytokenCommand, PortArgs, SessionArgs};
 pub(crate) use feeds::{CampaignCommand, FeedCommand, FeedName, FeedOptions, FeedTest};
 pub(crate) use hosts::{HostArgs, HostCommand};
+pub(crate) use login::LoginArgs;
 pub(crate) use members::{
     AdminCommand, AgentCommand, BackupArgs, BouncerCommand, ClusterCommand, RegistryCommand, SnapshotCommand,
     SupportCommand, TokenCommand,
@@ -173,6 +175,14 @@ pub enum Command {
         #[arg(long)]
         off: bool,
     },
+    /// Administer NetGuard on Kubernetes from this machine, with your kubeconfig
+    #[command(
+        after_help = "Examples:\n  netguard login\n  netguard login --context prod --namespace security\n\nThe RBAC of Kubernetes chooses your role. All other commands then go through the API server, until `netguard logout`."
+    )]
+    Login(LoginArgs),
+    /// Delete the identity that `login` has stored
+    #[command(after_help = "Example:\n  netguard logout")]
+    Logout,
     /// Print a link that signs you in to the web console; a new name gets an account as owner
     #[command(after_help = "Example:\n  netguard sign-in alice")]
     SignIn {

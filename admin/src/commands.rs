@@ -73,22 +73,28 @@ use netguard_proto::v1::{ListEventsRequest, ListFlowsRequest, WatchRequest};
 /// The time between the queries of a command that waits for the cluster.
 const POLL_INTERVAL: std::time::Duration = std::time::Duration::from_secs(1);
 
+/// Refuses `--preview` for a command that would make its change all the same.
+pub(crate) fn check_preview(command: &Command, output: &Output<'_>) -> Result<(), Failure> {
+    if output.is_preview && !preview::has_preview(command) {
+        return Err(Failure::usage(
+            "--preview is not possible with this command; nothing was changed. Some commands have --dry-run instead: see --help",
+        ));
+    }
+    Ok(())
+}
+
 pub(crate) async fn execute(
     command: Command,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     output.follow(cluster.clock());
-    if output.is_preview && !preview::has_preview(&command) {
-        return Err(Failure::usage(
-            "--preview is not possible with this command; nothing was changed. Some commands have --dry-run instead: see --help",
-        ));
-    }
+    check_preview(&command, output)?;
     match command {
         Command::Status { check: false } => status::show(cluster, output).await,
         Command::Status { check: true } => status::check(cluster, output).await,
-        // Runs without a cluster too: see `crate::execute`.
-        Command::Doctor => Ok(()),
+        // These run without a cluster too: see `crate::execute`.
+        Command::Doctor | Command::Login(_) | Command::Logout => Ok(()),
         Command::Support { command } => support::execute(command, cluster, output).await,
         Command::Cluster { command } => {
             coordinators::execute(command.unwrap_or(ClusterCommand::Status), cluster, output).await

@@ -7,6 +7,7 @@
 mod args;
 mod commands;
 pub mod lists;
+mod login;
 mod moment;
 mod output;
 mod target;
@@ -21,6 +22,7 @@ use clap::Parser as _;
 use netguard_client::{
     cluster::{self, Cluster, ClusterOptions},
     crypto, failure,
+    operator::identity_directory,
 };
 use netguard_core::escape;
 use std::{
@@ -148,13 +150,21 @@ async fn execute_parsed(
             _ => {}
         }
     }
+    if let args::Command::Login(args) = &cli.command {
+        commands::check_preview(&cli.command, &output)?;
+        return login::login(args, &cli.connection, &mut output).await;
+    }
+    if let args::Command::Logout = cli.command {
+        commands::check_preview(&cli.command, &output)?;
+        return login::logout(&cli.connection, &mut output);
+    }
     target::complete(&mut cli.connection);
     let options = ClusterOptions {
         servers: cli.connection.server.clone(),
         identity: cli.connection.identity.clone(),
         stale: cli.connection.stale,
     };
-    let cluster = Cluster::open(&options, |warning| output.remark(warning)).await;
+    let cluster = open_cluster(&options, &mut output).await;
     if let args::Command::Doctor = cli.command {
         return commands::doctor(cluster, &cli.connection, &mut output).await;
     }
@@ -164,6 +174,13 @@ async fn execute_parsed(
         output.remark(&warning);
     }
     result
+}
+
+async fn open_cluster(options: &ClusterOptions, output: &mut output::Output<'_>) -> Result<Cluster, Failure> {
+    match login::resume(&identity_directory(options.identity.as_deref())).await? {
+        Some(gateway) => Cluster::open_through(gateway, options).await,
+        None => Cluster::open(options, |warning| output.remark(warning)).await,
+    }
 }
 
 /// Runs the program with the arguments of this process and returns its exit code.

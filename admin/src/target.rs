@@ -1,6 +1,6 @@
 //! Finds the identity and the coordinators that the command line does not name.
 
-use crate::args::Connection;
+use crate::{args::Connection, login};
 use netguard_client::{
     known_coordinators::KnownCoordinators,
     operator::{HOST_IDENTITIES, identity_directory},
@@ -17,6 +17,11 @@ const LOCAL_SERVER: &str = "127.0.0.1:7443";
 /// coordinator must not get the answer of another one.
 pub(crate) fn complete(connection: &mut Connection) {
     let mut identity = identity_directory(connection.identity.as_deref());
+    if login::exists(&identity) {
+        // Kubernetes knows the coordinators.
+        connection.identity = Some(identity);
+        return;
+    }
     let mut servers = vec![LOCAL_SERVER.to_owned()];
     if connection.identity.is_none() && HOST_IDENTITIES.map(Path::new).contains(&identity.as_path()) {
         let data_dir = connection.data_dir.as_deref();

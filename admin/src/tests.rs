@@ -9,6 +9,7 @@ mod decoys;
 mod detailed;
 mod fake;
 mod first_day;
+mod login;
 mod models;
 mod past;
 mod policy;

@@ -25,7 +25,7 @@ build_for() {
 
 case ${1:-} in
 '')
-    stages=(images install consoles health upgrade scan pod-logs pod-scan unlisted-balancer listed-balancer bypass flood
+    stages=(images install login consoles health upgrade scan pod-logs pod-scan unlisted-balancer listed-balancer bypass flood
         rollback scaling lost-volumes reinstall from-0.5.0 deleted-node documentation compose)
     for stage in ${KUBE_TEST_SKIP:-}; do mapfile -t stages < <(printf '%s\n' "${stages[@]}" | grep -vxF "$stage"); done
     scripts/setup/install-kube.sh

@@ -25,14 +25,17 @@ const TASKS: [(&str, &str); 6] = [
     ("Get started", "replay run enforce sign-in migrate"),
     ("Every day", EVERYDAY_COMMANDS),
     ("Protect more", "policy proxy-config access feeds import packs decoys honeytoken suspects models"),
-    ("Several hosts and people", "init join token coordinators config people admins api-tokens outputs"),
+    (
+        "Several hosts and people",
+        "init join token coordinators config people login admins api-tokens outputs",
+    ),
     ("What happened", "events audit rollouts"),
     ("When something is wrong", "doctor panic resume backup restore recover support stop start leave"),
 ];
 /// What only the help with all commands lists.
 const FURTHER: [(&str, &str); 3] = [
     ("Look closer", "watch detections flows campaigns capture quality"),
-    ("Rare tasks", "export bouncers forget ca completions snapshot"),
+    ("Rare tasks", "export bouncers forget ca logout completions snapshot"),
     ("Single roles", "sensors responders relays consoles agents"),
 ];
 const ROLE_PROGRAMS: &str = "This file also contains the program of each role: see `netguard sensor --help`, and likewise with \

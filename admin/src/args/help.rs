@@ -18,7 +18,7 @@ const GROUPS: [(&str, &str); 7] = [
     ),
     ("Other systems", "import export outputs bouncers proxy-config"),
     ("Fleet", "config token sensors responders relays consoles agents coordinators"),
-    ("Access", "sign-in people api-tokens admins ca"),
+    ("Access", "login logout sign-in people api-tokens admins ca"),
     ("Maintenance", "doctor backup snapshot support completions"),
 ];
 

@@ -61,6 +61,7 @@ pub(super) async fn follow(
         };
         was_connected = true;
         let opened_at = Instant::now();
+        let mut has_expired = false;
         loop {
             if remaining == Some(0) {
                 return Ok(());
@@ -76,8 +77,12 @@ pub(super) async fn follow(
                 }
                 Ok(None) if request.until_now => return Ok(()),
                 Ok(None) => break,
-                // A stream ends with its certificate, which is valid for hours only.
-                Err(status) if is_unreachable(&status) || status.code() == Code::Unauthenticated => break,
+                // A stream ends with its certificate, which after `login` is valid for minutes only.
+                Err(status) if status.code() == Code::Unauthenticated => {
+                    has_expired = true;
+                    break;
+                }
+                Err(status) if is_unreachable(&status) => break,
                 Err(status) => return Err(failure_from_status("the coordinator", &status)),
             }
         }
@@ -90,8 +95,10 @@ pub(super) async fn follow(
                 "every coordinator closes the event stream immediately; check their logs".to_owned(),
             ));
         }
-        output.remark("the connection was lost; continuing at the next coordinator");
-        cluster.use_next_server();
+        if !has_expired {
+            output.remark("the connection was lost; continuing at the next coordinator");
+            cluster.use_next_server();
+        }
         tokio::time::sleep(PAUSE).await;
     }
 }

@@ -26,6 +26,8 @@ fn commands_are_parsed_or_refused() {
         "x top",
         "x top --once",
         "x doctor",
+        "x login --context prod -n security --kubeconfig config",
+        "x logout",
         "x support dump --out /tmp/x.tar.gz",
         "x coordinators add 2 h:7444 h:7443",
         "x coordinators remove 3",

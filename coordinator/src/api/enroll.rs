@@ -8,6 +8,7 @@
 //! * Every token that is not valid gets the same answer, whatever the reason.
 
 mod error;
+mod logins;
 mod naming;
 mod rate;
 mod refusal_log;
@@ -40,6 +41,7 @@ use netguard_daemon::{
     identity::{JoinToken, peer_identity_from_pem},
     server::PeerInfo,
 };
+use netguard_kubernetes::login::{Secret, Signer, is_kubernetes_user};
 use netguard_ledger::{
     Actor, Applicant, Applied, Command, EnrolmentRefusal, IdentityCommand, Join, Outcome, Refusal, RequestId,
     Token, TokenId, TokenState,
@@ -75,6 +77,7 @@ pub struct EnrolmentService {
     limit: EnrolmentLimits,
     notices: RotationNotices,
     reviewer: Option<Reviewer>,
+    signer: Option<Signer>,
     departures: Option<Departures>,
     agents: Option<Agents>,
     refusals: Refusals,
@@ -105,6 +108,7 @@ impl EnrolmentService {
             limit: EnrolmentLimits::new(Instant::now()),
             notices: RotationNotices::until(stop),
             reviewer: None,
+            signer: None,
             departures: None,
             agents: None,
             refusals,
@@ -112,10 +116,11 @@ impl EnrolmentService {
         }
     }
 
-    /// Also accepts the tokens of Kubernetes service accounts, which `reviewer` checks.
+    /// Also accepts the tokens of Kubernetes service accounts, which `reviewer` checks, and the logins of Kubernetes
+    /// users, which `signer` checks.
     #[must_use]
-    pub fn with_reviewer(self, reviewer: Option<Reviewer>) -> Self {
-        Self { reviewer, ..self }
+    pub fn with_kubernetes(self, reviewer: Reviewer, signer: Signer) -> Self {
+        Self { reviewer: Some(reviewer), signer: Some(signer), ..self }
     }
 
     /// Also lets ephemeral agents leave.
@@ -358,6 +363,21 @@ impl EnrolmentService {
         Ok(issued)
     }
 
+    /// Records the certificate of an admin that replaces no other one.
+    async fn record_first_certificate(
+        &self,
+        identity: &SpiffeId,
+        response: &EnrollResponse,
+    ) -> Result<(), EnrolmentError> {
+        if let Some(command) =
+            self.issued_command(identity, &response.certificate, response.not_after, None)?
+        {
+            let actor = Actor::Leader(self.node.node_id);
+            self.propose(actor, command).await?.outcome.map_err(EnrolmentError::Refused)?;
+        }
+        Ok(())
+    }
+
     /// Returns the command that records a new certificate of an admin. `renewed` is the digest of the certificate that it replaces, if
     /// any. `None` for all other roles, and in a cluster that cannot store it yet.
     fn issued_command(
@@ -424,15 +444,14 @@ impl EnrollService for EnrolmentService {
             if !self.limit.allow(remote.ip(), Instant::now()) {
                 return Err(EnrolmentError::Limit);
             }
+            if let (Some(signer), Some(secret)) = (&self.signer, Secret::from_token(&request.get_ref().token))
+            {
+                return self.log_in(signer, &secret, &request.get_ref().csr).await;
+            }
             let accepted = self.check_request(request.get_ref()).await?;
             let (identity, node_id) = self.register(&accepted).await?;
             let response = self.issue_certificates(&accepted, &identity, node_id)?;
-            if let Some(command) =
-                self.issued_command(&identity, &response.certificate, response.not_after, None)?
-            {
-                let actor = Actor::Leader(self.node.node_id);
-                self.propose(actor, command).await?.outcome.map_err(EnrolmentError::Refused)?;
-            }
+            self.record_first_certificate(&identity, &response).await?;
             Ok((identity, response))
         };
         match done.await {
@@ -549,6 +568,12 @@ impl EnrollService for EnrolmentService {
 
     async fn renew(&self, request: Request<RenewRequest>) -> Result<Response<EnrollResponse>, Status> {
         let caller = Caller::of(&request)?;
+        // Otherwise the user would keep a role whose binding was removed.
+        if self.signer.is_some() && caller.spiffe.role.is_admin() && is_kubernetes_user(&caller.spiffe.id) {
+            return Err(Status::permission_denied(
+                "the certificate of a Kubernetes user is not renewed with itself: run `netguard login`",
+            ));
+        }
         self.check_not_isolated()?;
         let key =
             public_key_of(&request.get_ref().csr).map_err(|error| EnrolmentError::from(error).status())?;

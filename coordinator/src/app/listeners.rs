@@ -20,6 +20,7 @@ use netguard_daemon::{
     metrics::Metrics,
     server::{self, Limits, TlsListener},
 };
+use netguard_kubernetes::login::Signer;
 use netguard_proto::{
     MAX_MESSAGE_BYTES,
     v1::{
@@ -140,12 +141,15 @@ impl Components<'_> {
             EnrolmentService::new(consensus, ring, node, refusals, self.drain.token(), move |outcome| {
                 access_metrics.count_enrolment(outcome);
             });
-        let reviewer = match &self.config.kubernetes {
-            Some(kubernetes) => Some(Reviewer::new(client(kubernetes)?, kubernetes)),
-            None => None,
+        let service = match &self.config.kubernetes {
+            Some(kubernetes) => {
+                let client = client(kubernetes)?;
+                let signer = Signer::new(client.clone(), &kubernetes.stateful_set);
+                service.with_kubernetes(Reviewer::new(client, kubernetes), signer)
+            }
+            None => service,
         };
         Ok(service
-            .with_reviewer(reviewer)
             .with_attempts_per_address(self.config.per_address.enrolments.get())
             .with_agents(self.pipeline.agents().clone())
             .with_departures(self.departures()))

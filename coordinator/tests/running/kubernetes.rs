@@ -2,6 +2,7 @@
 //! `make kube-test` tests the same with the real API server of Kubernetes.
 
 mod api_server;
+mod logins;
 
 use crate::cluster::TIMEOUT;
 use api_server::{Objects, api_server};

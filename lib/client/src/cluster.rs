@@ -5,10 +5,11 @@
 
 use crate::{
     BoxFuture,
-    connection::{self, ClientError},
+    connection::{self, ClientError, Connector, Lane},
     endpoints::Endpoints,
     enrolment::request_renewal,
     failure::{Failure, failure_from_status, is_unreachable},
+    gateway::{self, Gateway},
     identity::{Identity, IdentityDir},
     known_coordinators::KnownCoordinators,
     operator::{RenewalLock, identity_directory, load_identity},
@@ -98,6 +99,8 @@ pub struct Cluster {
     client: Option<Client>,
     /// The identity and its directory. Without one, connections are not encrypted, as only tests have them.
     identity: Option<(PathBuf, Identity)>,
+    /// The system that forwards connections and confirms the user, if the identity is from a login.
+    gateway: Option<Arc<dyn Gateway>>,
     reads: ReadConsistency,
     /// The last coordinator whose answer no leader confirmed as current; shared by all clones.
     stale_answer_from: Arc<Mutex<Option<String>>>,
@@ -148,6 +151,7 @@ impl Cluster {
             known: endpoints.known().clone(),
             client: None,
             identity: Some((directory, identity)),
+            gateway: None,
             reads: ReadConsistency { stale: options.stale },
             stale_answer_from: Arc::default(),
             clock: ClusterClock::default(),
@@ -169,6 +173,26 @@ impl Cluster {
         Ok(cluster)
     }
 
+    /// Returns a client whose identity comes from `gateway`, and is renewed before the calls that need it. Without
+    /// servers in `options`, it uses those of the gateway.
+    ///
+    /// Errors: the user is refused, or the certificate has expired and was not renewed.
+    pub async fn open_through(gateway: Arc<dyn Gateway>, options: &ClusterOptions) -> Result<Self, Failure> {
+        let directory = identity_directory(options.identity.as_deref());
+        let identity = gateway::current_identity(&*gateway, &directory).await?;
+        let servers = if options.servers.is_empty() { gateway.servers() } else { &options.servers };
+        Ok(Self {
+            servers: servers.iter().map(|server| server.trim().to_owned()).collect(),
+            known: KnownCoordinators::default(),
+            client: None,
+            identity: Some((directory, identity)),
+            gateway: Some(gateway),
+            reads: ReadConsistency { stale: options.stale },
+            stale_answer_from: Arc::default(),
+            clock: ClusterClock::default(),
+        })
+    }
+
     /// Returns a client that uses no TLS, for tests.
     #[cfg(any(test, feature = "testing"))]
     #[must_use]
@@ -178,6 +202,7 @@ impl Cluster {
             known: KnownCoordinators::default(),
             client: None,
             identity: None,
+            gateway: None,
             reads: ReadConsistency { stale: false },
             stale_answer_from: Arc::default(),
             clock: ClusterClock::default(),
@@ -208,6 +233,9 @@ impl Cluster {
     ///
     /// Errors: the reason. The identity in use stays in use.
     pub async fn refresh_identity(&mut self) -> anyhow::Result<()> {
+        if self.gateway.is_some() {
+            return Ok(self.refresh_login().await?);
+        }
         let Some((directory, in_use)) = &self.identity else { return Ok(()) };
         let (directory, in_use) = (directory.clone(), in_use.serial.clone());
         let mut identity = load_identity(&directory)?;
@@ -219,6 +247,19 @@ impl Cluster {
         if identity.serial != in_use {
             self.client = None;
             self.identity = Some((directory, identity));
+        }
+        Ok(())
+    }
+
+    /// Does the same for an identity from a gateway. That lasts only minutes, which any command may exceed.
+    async fn refresh_login(&mut self) -> Result<(), Failure> {
+        let (Some(gateway), Some((directory, in_use))) = (&self.gateway, &mut self.identity) else {
+            return Ok(());
+        };
+        let identity = gateway::current_identity(&**gateway, directory).await?;
+        if identity.serial != in_use.serial {
+            *in_use = identity;
+            self.client = None;
         }
         Ok(())
     }
@@ -243,6 +284,9 @@ impl Cluster {
 
     /// Requests a new certificate and stores it. Returns `None` while another command renews the identity.
     async fn renew(&self, directory: &IdentityDir, identity: &Identity) -> anyhow::Result<Option<Identity>> {
+        if let Some(gateway) = &self.gateway {
+            return Ok(Some(gateway::log_in(&**gateway, directory.path()).await?));
+        }
         anyhow::ensure!(
             SystemTime::now() <= identity.not_after + MAX_CLOCK_ERROR,
             "it expired more than 3 days ago"
@@ -279,9 +323,17 @@ impl Cluster {
     }
 
     async fn connect(&self, server: &str) -> Result<Channel, Failure> {
-        match &self.identity {
-            Some((_, identity)) => Ok(connection::connect(identity, server, COORDINATOR_SERVER_NAME).await?),
-            None => {
+        let gateway =
+            self.gateway.as_ref().filter(|gateway| gateway.servers().iter().any(|own| own == server));
+        match (&self.identity, gateway) {
+            (Some((_, identity)), Some(gateway)) => {
+                let connector = Connector::mutual(identity, COORDINATOR_SERVER_NAME, Lane::of(identity))?;
+                Ok(connection::connect_over(gateway.open(server).await?, connector, server).await?)
+            }
+            (Some((_, identity)), None) => {
+                Ok(connection::connect(identity, server, COORDINATOR_SERVER_NAME).await?)
+            }
+            (None, _) => {
                 let connected = connection::endpoint(server)?.connect().await;
                 Ok(connected.map_err(|error| ClientError::from_transport(server, error))?)
             }
@@ -329,6 +381,7 @@ impl Cluster {
         retry: Retry,
         call: &AnyCall<'_>,
     ) -> Result<AnyAnswer, Failure> {
+        self.refresh_login().await?;
         let mut failures = Vec::new();
         for _ in 0..self.servers.len() {
             let server = self.servers.front().cloned().unwrap_or_default();

@@ -13,12 +13,13 @@ use crate::{
 pub use lane::Lane;
 use std::{
     error::Error as _,
-    io::ErrorKind,
+    io::{self, ErrorKind},
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,
 };
 pub(crate) use tls::Connector;
-use tonic::transport::{Channel, Endpoint};
+use tokio::io::DuplexStream;
+use tonic::transport::{Channel, Endpoint, Uri};
 
 /// Longest wait for a connection, including the TLS handshake.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -71,9 +72,9 @@ impl ClientError {
         let mut source = error.source();
         let (mut tls, mut was_closed) = (false, false);
         while let Some(error) = source {
-            let kind = error.downcast_ref::<std::io::Error>().map(std::io::Error::kind);
+            let kind = error.downcast_ref::<io::Error>().map(io::Error::kind);
             was_closed |= matches!(kind, Some(ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset));
-            let inside = error.downcast_ref::<std::io::Error>().and_then(std::io::Error::get_ref);
+            let inside = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
             let refusal = error
                 .downcast_ref::<rustls::Error>()
                 .or_else(|| inside.and_then(|inside| inside.downcast_ref::<rustls::Error>()));
@@ -131,6 +132,25 @@ pub fn connect_lazy_in(
 pub(crate) async fn connect_with(connector: Connector, address: &str) -> Result<Channel, ClientError> {
     let endpoint = endpoint(address)?.http2_keep_alive_interval(connector.lane.keepalive());
     let connected = endpoint.connect_with_connector(connector).await;
+    connected.map_err(|error| ClientError::from_transport(address, error))
+}
+
+/// Connects over a stream that leads to `address`. The channel does not reconnect.
+pub(crate) async fn connect_over(
+    stream: DuplexStream,
+    connector: Connector,
+    address: &str,
+) -> Result<Channel, ClientError> {
+    let mut unused = Some((connector, stream));
+    let once = tower::service_fn(move |_: Uri| {
+        let unused = unused.take();
+        async move {
+            let (connector, stream) =
+                unused.ok_or_else(|| io::Error::other("the forwarded connection was closed"))?;
+            connector.handshake(stream).await
+        }
+    });
+    let connected = endpoint(address)?.connect_with_connector(once).await;
     connected.map_err(|error| ClientError::from_transport(address, error))
 }
 

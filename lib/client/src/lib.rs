@@ -14,6 +14,7 @@ pub mod encryption;
 pub mod endpoints;
 pub mod enrolment;
 pub mod failure;
+pub mod gateway;
 pub mod identity;
 pub mod known_coordinators;
 pub mod leaving;

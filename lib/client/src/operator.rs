@@ -24,12 +24,18 @@ pub fn identity_directory(named: Option<&Path>) -> PathBuf {
     if let Some(named) = named {
         return named.to_owned();
     }
-    let base = env::var_os("XDG_CONFIG_HOME").filter(|base| !base.is_empty()).map(PathBuf::from);
-    let base = base.or_else(|| env::var_os("HOME").map(|home| Path::new(&home).join(".config")));
-    match base.map(|base| base.join("netguard")) {
+    match own_identity_directory() {
         Some(own) if own.join("key.pem").exists() => own,
         _ => identity_of_host(HOST_IDENTITIES.map(Path::new)).to_owned(),
     }
+}
+
+/// Returns the directory for the user's own identity, whether it exists or not.
+#[must_use]
+pub fn own_identity_directory() -> Option<PathBuf> {
+    let base = env::var_os("XDG_CONFIG_HOME").filter(|base| !base.is_empty()).map(PathBuf::from);
+    let base = base.or_else(|| env::var_os("HOME").map(|home| Path::new(&home).join(".config")));
+    base.map(|base| base.join("netguard"))
 }
 
 /// Returns the identity of a single host if only that one has a key, else that of a fleet.
@@ -44,7 +50,7 @@ fn identity_of_host([fleet, single_host]: [&Path; 2]) -> &Path {
 pub fn load_identity(directory: &Path) -> Result<Identity, Failure> {
     Identity::load(directory).map_err(|error| match error {
         IdentityError::Missing(_) => Failure::usage(format!(
-            "no identity in {}: on a single host or a coordinator, run the command as root; elsewhere, name the directory of your identity \
+            "no identity in {}: on a single host or a coordinator, run the command as root; for Kubernetes, run `netguard login`; elsewhere, name the directory of your identity \
              with --identity or NETGUARD_IDENTITY (`netguard coordinator issue-admin` creates one)",
             directory.display()
         )),

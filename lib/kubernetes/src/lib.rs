@@ -2,6 +2,7 @@
 //!
 //! Invariant: the map has only addresses, names and owners, and keeps them while the API server does not answer.
 
+pub mod login;
 mod map;
 pub mod request;
 mod watch;

@@ -8,6 +8,7 @@ use netguard_cluster::{
     raft::ProposeError,
 };
 use netguard_core::identity::Role;
+use netguard_kubernetes::login::LoginError;
 use netguard_ledger::{EnrolmentRefusal, Refusal};
 use tonic::Status;
 
@@ -38,6 +39,8 @@ pub(super) enum EnrolmentError {
     #[error(transparent)]
     Review(#[from] ReviewError),
     #[error(transparent)]
+    Login(#[from] LoginError),
+    #[error(transparent)]
     Propose(#[from] ProposeError),
     #[error(transparent)]
     Authority(#[from] AuthorityError),
@@ -57,8 +60,12 @@ impl EnrolmentError {
             Self::OtherRole(_) => "other_role",
             Self::InvalidId | Self::NoName => "wish",
             Self::Refused(_) | Self::NameTaken { .. } => "refused",
-            Self::Review(ReviewError::Api(_)) | Self::Propose(_) | Self::Rotation => "unavailable",
+            Self::Review(ReviewError::Api(_))
+            | Self::Login(LoginError::Api(_))
+            | Self::Propose(_)
+            | Self::Rotation => "unavailable",
             Self::Review(_) => "service_account",
+            Self::Login(_) => "login",
             Self::Authority(_) | Self::Unexpected => "internal",
         }
     }
@@ -69,13 +76,19 @@ impl EnrolmentError {
         match self {
             Self::Limit => Some(EnrolmentRefusal::TooMany),
             Self::Token(why) => Some(*why),
-            Self::Review(ReviewError::NoRole(_)) | Self::OtherRole(_) => Some(EnrolmentRefusal::OtherRole),
-            Self::Review(ReviewError::NotAuthenticated(_)) => Some(EnrolmentRefusal::Unknown),
+            Self::Review(ReviewError::NoRole(_))
+            | Self::Login(LoginError::NoRole(_))
+            | Self::OtherRole(_) => Some(EnrolmentRefusal::OtherRole),
+            Self::Login(LoginError::TooOld) => Some(EnrolmentRefusal::Expired),
+            Self::Review(ReviewError::NotAuthenticated(_)) | Self::Login(LoginError::NoRequest) => {
+                Some(EnrolmentRefusal::Unknown)
+            }
             Self::Request(_) | Self::InvalidId | Self::NoName => Some(EnrolmentRefusal::BadRequest),
             Self::UsedConcurrently
             | Self::Refused(_)
             | Self::NameTaken { .. }
             | Self::Review(_)
+            | Self::Login(LoginError::Api(_))
             | Self::Propose(_)
             | Self::Authority(_)
             | Self::Rotation
@@ -103,8 +116,11 @@ impl EnrolmentError {
             Self::NoName => Status::invalid_argument(self.to_string()),
             Self::NameTaken { .. } => Status::already_exists(self.to_string()),
             Self::Refused(refusal) => status_of(refusal),
-            Self::Review(ReviewError::Api(error)) => Status::unavailable(error.to_string()),
+            Self::Review(ReviewError::Api(error)) | Self::Login(LoginError::Api(error)) => {
+                Status::unavailable(error.to_string())
+            }
             Self::Review(error) => Status::permission_denied(error.to_string()),
+            Self::Login(error) => Status::permission_denied(error.to_string()),
             Self::Propose(error) => propose_status(error),
             Self::Rotation => Status::unavailable(format!("{self}: try again in a moment")),
             Self::Authority(_) | Self::Unexpected => {

@@ -1,4 +1,4 @@
-//! A fake API server. It stores objects, lists and watches them in the whole cluster, and reviews tokens.
+//! A fake API server. It stores objects, lists and watches them in the whole cluster, and reviews tokens and access.
 
 use bytes::Bytes;
 use futures_util::stream;
@@ -25,7 +25,7 @@ const COLLECTIONS: [(&str, &str, &str); 5] = [
     ("/apis/discovery.k8s.io/v1/endpointslices", "discovery.k8s.io/v1", "EndpointSlice"),
 ];
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct State {
     /// The objects by their paths.
     objects: BTreeMap<String, Value>,
@@ -34,7 +34,7 @@ struct State {
 }
 
 /// The objects of a cluster.
-#[derive(Clone, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Objects(watch::Sender<State>);
 
 impl Objects {
@@ -58,6 +58,27 @@ impl Objects {
             object["metadata"]["resourceVersion"] = (state.events.len() + 1).to_string().into();
             state.events.push(json!({ "type": "DELETED", "object": object }));
         });
+    }
+
+    pub(super) fn all(&self) -> Vec<Value> {
+        self.0.borrow().objects.values().cloned().collect()
+    }
+
+    /// Grants a user or a group a verb on a fleet. Returns the path of that binding.
+    pub(super) fn bind(&self, subject: &str, verb: &str, fleet: &str) -> String {
+        let path = binding(subject, verb, fleet);
+        self.put(&path, json!({}));
+        path
+    }
+
+    /// Answers the `spec` of a SubjectAccessReview.
+    fn allows(&self, spec: &Value) -> bool {
+        let attribute = |name: &str| spec["resourceAttributes"][name].as_str().unwrap();
+        assert_eq!((attribute("group"), attribute("resource")), ("netguard.io", "fleets"));
+        let mut subjects = spec["groups"].as_array().unwrap().iter().chain([&spec["user"]]);
+        subjects.any(|subject| {
+            self.get(&binding(subject.as_str().unwrap(), attribute("verb"), attribute("name"))).is_some()
+        })
     }
 
     fn list(&self, version: &str, kind: &str) -> Value {
@@ -86,6 +107,10 @@ impl Objects {
         });
         StreamBody::new(lines).boxed_unsync()
     }
+}
+
+fn binding(subject: &str, verb: &str, fleet: &str) -> String {
+    format!("/bindings/{subject}/{verb}/{fleet}")
 }
 
 /// Reviews a token of these tests. It has the form `eyJ.NAMESPACE_NAME.PLACE` and contains in plain text what the API
@@ -127,18 +152,27 @@ async fn answer(objects: Objects, request: Request<Incoming>) -> Result<Response
         body["status"] = review(body["spec"]["token"].as_str().unwrap());
         return Ok(reply(201, &body));
     }
+    if path.ends_with("/subjectaccessreviews") {
+        body["status"] = json!({ "allowed": objects.allows(&body["spec"]) });
+        return Ok(reply(201, &body));
+    }
     if request.method == Method::POST {
         let name = body["metadata"]["name"].as_str().unwrap_or("generated");
         objects.put(&format!("{path}/{name}"), body.clone());
         return Ok(reply(201, &body));
     }
+    let path = path.trim_end_matches("/approval").trim_end_matches("/status");
     let Some(mut object) = objects.get(path) else {
         let status =
             json!({ "status": "Failure", "code": 404, "reason": "NotFound", "message": "not found" });
         return Ok(reply(404, &status));
     };
     if request.method == Method::PATCH {
-        object["data"] = body["data"].clone();
+        for section in ["data", "status"] {
+            for (key, value) in body[section].as_object().into_iter().flatten() {
+                object[section][key] = value.clone();
+            }
+        }
         objects.put(path, object.clone());
     }
     Ok(reply(200, &object))

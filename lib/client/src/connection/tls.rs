@@ -11,9 +11,9 @@ use crate::{
 };
 use hyper_util::{client::legacy::connect::HttpConnector, rt::TokioIo};
 use rustls::{
-    CertificateError, ClientConfig, Error, RootCertStore,
+    CertificateError, ClientConfig, ConfigBuilder, Error, RootCertStore,
     client::{
-        Resumption, WebPkiServerVerifier,
+        Resumption, WantsClientCert, WebPkiServerVerifier,
         danger::{ServerCertVerified, ServerCertVerifier},
     },
 };
@@ -27,7 +27,10 @@ use std::{
     task::{Context, Poll},
     time::SystemTime,
 };
-use tokio::net::TcpStream;
+use tokio::{
+    io::{AsyncRead, AsyncWrite},
+    net::TcpStream,
+};
 use tokio_rustls::{TlsConnector, client::TlsStream};
 use tonic::transport::Uri;
 use tower::{Service, ServiceExt as _};
@@ -64,13 +67,25 @@ impl Connector {
         Self::new(server_name, mutual_tls_config(identity)?, lane)
     }
 
+    /// Creates a connector that presents no certificate, and accepts the coordinators of the CAs in `ca_pem`.
+    pub(crate) fn anonymous(ca_pem: &str, server_name: &str, lane: Lane) -> Result<Self, ClientError> {
+        Self::new(server_name, trusting(ca_pem)?.with_no_client_auth(), lane)
+    }
+
     pub(crate) fn with_source(mut self, source: Option<IpAddr>) -> Self {
         self.tcp.set_local_address(source);
         self
     }
 
     async fn connect(self, address: Uri) -> io::Result<TokioIo<TlsStream<TcpStream>>> {
-        let stream = self.tcp.oneshot(address).await.map_err(io::Error::other)?.into_inner();
+        let stream = self.tcp.clone().oneshot(address).await.map_err(io::Error::other)?.into_inner();
+        self.handshake(stream).await
+    }
+
+    pub(super) async fn handshake<S: AsyncRead + AsyncWrite + Unpin>(
+        self,
+        stream: S,
+    ) -> io::Result<TokioIo<TlsStream<S>>> {
         Ok(TokioIo::new(self.tls.connect(self.name, stream).await?))
     }
 }
@@ -91,23 +106,29 @@ impl Service<Uri> for Connector {
 
 /// Returns settings that present `identity`, and accept coordinators of the same cluster.
 fn mutual_tls_config(identity: &Identity) -> Result<ClientConfig, ClientError> {
+    let builder = trusting(&identity.ca_pem)?;
+    let key = PrivateKeyDer::from_pem_slice(identity.key_pem.as_bytes())
+        .map_err(|_| IdentityError::Malformed { what: "the private key", why: "it is not PEM".to_owned() })?;
+    builder
+        .with_client_auth_cert(certificates("the certificate", &identity.cert_chain_pem)?, key)
+        .map_err(ClientError::Tls)
+}
+
+/// Begins settings that accept the coordinators of the CAs in `ca_pem`.
+fn trusting(ca_pem: &str) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, ClientError> {
     let provider = crypto::provider();
     let mut roots = RootCertStore::empty();
-    for ca in certificates("the CA certificate", &identity.ca_pem)? {
+    for ca in certificates("the CA certificate", ca_pem)? {
         roots.add(ca).map_err(ClientError::Tls)?;
     }
     let chain_check = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider.clone())
         .build()
         .map_err(|error| ClientError::Tls(Error::General(error.to_string())))?;
-    let key = PrivateKeyDer::from_pem_slice(identity.key_pem.as_bytes())
-        .map_err(|_| IdentityError::Malformed { what: "the private key", why: "it is not PEM".to_owned() })?;
-    ClientConfig::builder_with_provider(provider)
+    Ok(ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(ClientError::Tls)?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(ClusterVerifier { chain_check }))
-        .with_client_auth_cert(certificates("the certificate", &identity.cert_chain_pem)?, key)
-        .map_err(ClientError::Tls)
+        .with_custom_certificate_verifier(Arc::new(ClusterVerifier { chain_check })))
 }
 
 #[derive(Debug)]
