@@ -20,8 +20,8 @@ mod people;
 mod rules;
 mod suspects;
 
-pub use access::ProxyConfigArgs;
 pub(crate) use access::{AccessCommand, NginxForm};
+pub use access::{ProxyConfigArgs, ProxyKind};
 pub(crate) use alerts::{AlertCommand, SilenceArgs};
 pub(crate) use audit::AuditCommand;
 pub(crate) use authorities::AuthorityCommand;
@@ -332,7 +332,9 @@ pub enum Command {
         command: Option<AccessCommand>,
     },
     /// Connect a web server or reverse proxy to NetGuard, or print the lines that do
-    #[command(after_help = "Example:\n  netguard proxy-config nginx")]
+    #[command(
+        after_help = "Examples:\n  netguard proxy-config nginx\n  netguard proxy-config traefik --kubernetes"
+    )]
     ProxyConfig(ProxyConfigArgs),
     /// List your own hosts that may be compromised, and their outgoing activity to review
     #[command(after_help = "Examples:\n  netguard suspects\n  netguard suspects --host web-2")]

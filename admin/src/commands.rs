@@ -17,6 +17,7 @@ mod change;
 mod config;
 mod consoles;
 mod content;
+mod controller_config;
 mod coordinators;
 mod decision_table;
 mod decisions;

@@ -12,7 +12,7 @@ mod output;
 mod target;
 mod trace_url;
 
-pub use args::{Cli, EVERYDAY_COMMANDS, ProxyConfigArgs, with_groups};
+pub use args::{Cli, EVERYDAY_COMMANDS, ProxyConfigArgs, ProxyKind, with_groups};
 pub use commands::services::describe_services;
 pub use netguard_client::failure::{Failure, failure_from_status as refused_by};
 pub use output::{table, terminal::fit_tables};

@@ -24,6 +24,7 @@ use anyhow::Context;
 use netguard_cluster::{
     identities::{self, OwnIdentities},
     key_ring::KeyRing,
+    kubernetes::KubernetesConfig,
     node::Node,
     raft::{Consensus, MachineClock, RaftSettings, Timing},
     store::StoreKind,
@@ -106,7 +107,9 @@ fn start(
         let raft = raft_threads.handle();
         let timing = config.raft.timing()?;
         let mut node = Node::load(&config.data_dir)?;
-        let ring = Arc::new(KeyRing::open(&config.data_dir, config.longest_certificate.0)?);
+        let services = config.kubernetes.as_ref().map(KubernetesConfig::services).unwrap_or_default();
+        let ring = KeyRing::open(&config.data_dir, config.longest_certificate.0)?;
+        let ring = Arc::new(ring.with_services(services));
         let own = identities::start(&config.data_dir, &node, &ring, drain.token()).await?;
 
         let mut metrics = Metrics::new("coordinator", env!("CARGO_PKG_VERSION"));

@@ -35,6 +35,8 @@ pub struct CertificateDetails {
     pub generation: u64,
     /// Whether it still has a former name of its host.
     pub is_renamed: bool,
+    /// Whether it is also valid for a server.
+    pub is_server: bool,
     /// The address from which the caller connected.
     pub address: Option<IpAddr>,
 }

@@ -1,7 +1,7 @@
 //! The commands about access rules and reverse proxies.
 
 use clap::{Args, Subcommand, ValueEnum};
-use netguard_access::Proxy;
+use netguard_access::{Controller, Proxy};
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
@@ -16,9 +16,9 @@ pub enum AccessCommand {
 
 #[derive(Debug, Clone, Args)]
 pub struct ProxyConfigArgs {
-    /// nginx, apache, caddy, traefik or haproxy
+    /// nginx, apache, caddy, traefik or haproxy; on Kubernetes traefik, envoy-gateway or istio
     #[arg(value_parser = parse_proxy)]
-    pub proxy: Proxy,
+    pub proxy: ProxyKind,
     /// How nginx checks visitors. `files` needs no module, and enforces only blocks [default: lua if nginx loads that module]
     #[arg(long, value_enum)]
     pub form: Option<NginxForm>,
@@ -37,6 +37,38 @@ pub struct ProxyConfigArgs {
     /// Undo --install
     #[arg(long)]
     pub remove: bool,
+    /// Print Traefik's objects for `kubectl apply -f -`, as for envoy-gateway and istio
+    #[arg(long, conflicts_with_all = HOST_OPTIONS)]
+    pub kubernetes: bool,
+    /// Print the values for the Helm chart of Traefik or istiod, instead of the objects
+    #[arg(long, conflicts_with_all = HOST_OPTIONS)]
+    pub helm_values: bool,
+    /// The namespace of Traefik, or of the gateway [default: traefik; default for envoy-gateway; istio-system for istio]
+    #[arg(long, value_name = "NAME", value_parser = parse_object_name, conflicts_with_all = HOST_OPTIONS)]
+    pub namespace: Option<String>,
+    /// The Gateway to protect [default: all in the namespace; for istio, the pods with the label istio=ingressgateway]
+    #[arg(long, value_name = "NAME", value_parser = parse_object_name, conflicts_with_all = HOST_OPTIONS)]
+    pub gateway: Option<String>,
+}
+
+/// The options that have no meaning on Kubernetes.
+const HOST_OPTIONS: [&str; 5] = ["form", "responder", "nginx_config", "install", "remove"];
+
+/// The program that the command names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProxyKind {
+    Server(Proxy),
+    Controller(Controller),
+}
+
+impl ProxyKind {
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Server(proxy) => proxy.name(),
+            Self::Controller(controller) => controller.name(),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -51,12 +83,25 @@ impl ProxyConfigArgs {
     pub fn wants_files(&self) -> bool {
         self.form == Some(NginxForm::Files)
     }
+
+    /// Whether the command has an option for Kubernetes.
+    pub(crate) const fn wants_kubernetes(&self) -> bool {
+        self.kubernetes || self.helm_values || self.namespace.is_some() || self.gateway.is_some()
+    }
 }
 
-fn parse_proxy(text: &str) -> Result<Proxy, &'static str> {
+fn parse_proxy(text: &str) -> Result<ProxyKind, &'static str> {
     let name = if matches!(text, "apache2" | "httpd") { "apache" } else { text };
-    Proxy::ALL
-        .into_iter()
-        .find(|it| it.name().eq_ignore_ascii_case(name))
-        .ok_or("it is one of nginx, apache, caddy, traefik and haproxy")
+    let servers = Proxy::ALL.into_iter().map(ProxyKind::Server);
+    let mut all = servers.chain(Controller::ALL.map(ProxyKind::Controller));
+    all.find(|it| it.name().eq_ignore_ascii_case(name))
+        .ok_or("it is one of nginx, apache, caddy, traefik, haproxy, envoy-gateway and istio")
+}
+
+fn parse_object_name(text: &str) -> Result<String, &'static str> {
+    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-.".contains(&byte);
+    if text.is_empty() || !text.bytes().all(is_allowed) {
+        return Err("a name in Kubernetes has only lower-case letters, digits, hyphens and dots");
+    }
+    Ok(text.to_owned())
 }

@@ -1,13 +1,14 @@
 //! `proxy-config`: prints the lines that connect a reverse proxy.
 
+use super::controller_config;
 use crate::{
     Failure,
-    args::{NginxForm, ProxyConfigArgs},
+    args::{NginxForm, ProxyConfigArgs, ProxyKind},
     cluster::Cluster,
     output::{Output, View},
 };
 use netguard_access::{
-    Proxy,
+    Controller, Proxy,
     nginx::{Configuration, Lines},
 };
 use netguard_core::escape::one_line;
@@ -48,7 +49,26 @@ pub(super) async fn print(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    let (proxy, warnings) = match args.proxy {
+    let controller = match args.proxy {
+        ProxyKind::Server(proxy) if !args.wants_kubernetes() => {
+            return print_lines(proxy, args, cluster, output).await;
+        }
+        ProxyKind::Server(Proxy::Traefik) => Controller::Traefik,
+        ProxyKind::Server(_) => {
+            return Err(Failure::usage("there are Kubernetes objects for traefik, envoy-gateway and istio"));
+        }
+        ProxyKind::Controller(controller) => controller,
+    };
+    controller_config::print(controller, args, cluster, output).await
+}
+
+async fn print_lines(
+    proxy: Proxy,
+    args: &ProxyConfigArgs,
+    cluster: &mut Cluster,
+    output: &mut Output<'_>,
+) -> Result<(), Failure> {
+    let (proxy, warnings) = match proxy {
         Proxy::NginxLua => choose_for_nginx(args),
         Proxy::Apache => (Proxy::Apache, vec![HTACCESS.to_owned()]),
         other => (other, Vec::new()),

@@ -325,12 +325,28 @@ impl EnrolmentService {
                 (set.current.agents.issue_agents_server(identity, &accepted.key, now)?, Some(bundle))
             }
             _ => {
-                let lifetime = self.ring.lifetime(identity.role);
                 let generation = self.consensus.ledger().generation(&identity.id);
-                (signing.agents.issue_client_for(identity, &accepted.key, now, lifetime, generation)?, None)
+                (self.issue_client(&signing, identity, &accepted.key, generation)?, None)
             }
         };
         Ok(EnrollResponse { coordinator, ..self.response(identity, issued.pem, issued.not_after) })
+    }
+
+    /// Signs the certificate of an agent or admin, with the name of the Service for which its role answers.
+    fn issue_client(
+        &self,
+        signing: &Authorities,
+        identity: &SpiffeId,
+        key: &SubjectPublicKeyInfo,
+        generation: u64,
+    ) -> Result<Issued, AuthorityError> {
+        let (now, lifetime) = (OffsetDateTime::from(clock::now()), self.ring.lifetime(identity.role));
+        match self.ring.services().name_of(identity.role) {
+            Some(service) => {
+                signing.agents.issue_serving_client(identity, key, now, lifetime, generation, service)
+            }
+            None => signing.agents.issue_client_for(identity, key, now, lifetime, generation),
+        }
     }
 
     /// Signs the next certificate of an agent or admin, and records it. The registry decides: an identity that was revoked meanwhile gets
@@ -342,8 +358,7 @@ impl EnrolmentService {
         key: &SubjectPublicKeyInfo,
         presented: CertificateDetails,
     ) -> Result<Issued, Status> {
-        let (now, lifetime) = (OffsetDateTime::from(clock::now()), self.ring.lifetime(identity.role));
-        let issued = signing.agents.issue_client_for(identity, key, now, lifetime, presented.generation);
+        let issued = self.issue_client(signing, identity, key, presented.generation);
         let issued = issued.map_err(|error| EnrolmentError::from(error).status())?;
         let expires_at = timestamp(issued.not_after);
         let issued_command =
@@ -484,15 +499,18 @@ impl EnrollService for EnrolmentService {
         &self,
         request: Request<v1::AwaitRotationRequest>,
     ) -> Result<Response<v1::AwaitRotationResponse>, Status> {
-        let (role, CertificateDetails { issuer, is_renamed, .. }) =
+        let (role, CertificateDetails { issuer, is_renamed, is_server, .. }) =
             Caller::of(&request).map(|caller| (caller.spiffe.role, caller.certificate))?;
         // The headers are freed before the long wait.
         let (_, _, known) = request.into_parts();
         self.check_not_isolated()?;
         let fleet = self.fleet_agents(role);
         let is_outdated = known.fleet_agents.is_some_and(|agents| agents.abs_diff(fleet) > fleet / 4);
-        let renew =
-            is_renamed || !is_outdated && self.notices.wait(&self.ring, issuer, known.trusts_two).await?;
+        // In an upgrade, a responder may have enrolled at a coordinator that did not know the Service yet.
+        let lacks_service = !is_server && self.ring.services().name_of(role).is_some();
+        let renew = is_renamed
+            || lacks_service
+            || !is_outdated && self.notices.wait(&self.ring, issuer, known.trusts_two).await?;
         Ok(Response::new(v1::AwaitRotationResponse { renew, fleet_agents: self.fleet_agents(role) }))
     }
 

@@ -101,6 +101,7 @@ fn presented_certificate(extensions: &http::Extensions) -> Option<(SocketAddr, P
         issuer: cert.issuer,
         generation: cert.generation,
         is_renamed: false,
+        is_server: !cert.server_names.is_empty(),
         expires_at: Timestamp::from(cert.not_after),
         address: Some(peer.remote.ip()),
     });

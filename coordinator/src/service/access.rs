@@ -99,7 +99,10 @@ impl Service {
         let fronts =
             policy.ranges.union(&policy.trusted.fronts).prefixes().map(|it| it.to_string()).collect();
         let front_names = policy.trusted.fronts.iter().map(ToString::to_string).collect();
+        let services = self.shared.ring.services();
         Ok(v1::AccessOverview {
+            forward_auth_service: services.forward_auth.as_ref().map(ToString::to_string).unwrap_or_default(),
+            ca_config_map: services.ca_config_map.clone().unwrap_or_default(),
             rules,
             sites,
             lists: lists.collect(),

@@ -78,9 +78,14 @@ impl Service {
         else {
             return Err(ServiceError::internal("the ledger did not create the token"));
         };
-        let server = &self.shared.node.advertise_agents;
-        let mut servers = self.shared.consensus.cluster().borrow().agent_addresses();
-        servers.push(server.to_string());
+        // Pods enrol with their service accounts, so a token is for a host that cannot reach the names of pods. A
+        // further coordinator has to reach them all the same.
+        let external = self.shared.ring.services().external.as_ref().filter(|_| role != Role::Coordinator);
+        let server = external.unwrap_or(&self.shared.node.advertise_agents);
+        let mut servers = vec![server.to_string()];
+        if external.is_none() {
+            servers.extend(self.shared.consensus.cluster().borrow().agent_addresses());
+        }
         let token = if counts_hosts { token.with_servers(&servers) } else { token };
         // Each of these prompts for the token, since an argument would show in the list of processes. `-` makes a host
         // that has an identity prompt too.

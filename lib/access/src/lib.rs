@@ -4,12 +4,14 @@
 
 pub mod apache;
 mod connection;
+mod controllers;
 pub mod nginx;
 mod proxies;
 mod refused;
 mod words;
 
 pub use connection::Connection;
+pub use controllers::{Controller, ForwardAuthService, Installation};
 pub use proxies::{Proxy, Snippet};
 pub use refused::{Exemptions, PortRule, Refused};
 pub use words::describe;

@@ -119,6 +119,16 @@ fn is_signed_by_expected(identity: &Identity, ring: &KeyRing, purpose: Certifica
     peer_identity_from_pem(&identity.cert_chain_pem).is_ok_and(|certificate| certificate.issuer == expected)
 }
 
+/// Returns whether the certificate has the name of the external Service, if it needs that.
+fn names_service(identity: &Identity, ring: &KeyRing, purpose: CertificatePurpose) -> bool {
+    let (CertificatePurpose::Agents, Some(service)) = (purpose, ring.services().name_of(Role::Coordinator))
+    else {
+        return true;
+    };
+    let certificate = peer_identity_from_pem(&identity.cert_chain_pem);
+    certificate.is_ok_and(|certificate| certificate.server_names.iter().any(|name| name == service))
+}
+
 fn spiffe(node: &Node) -> SpiffeId {
     SpiffeId { cluster: node.cluster.clone(), role: Role::Coordinator, id: node.node_id.to_string() }
 }
@@ -139,7 +149,8 @@ async fn load_valid(
     );
     let now = clock::now();
     let is_valid = !identity.is_expired(now) && identity.not_before <= now;
-    if is_valid && is_signed_by_expected(&identity, ring, purpose) {
+    if is_valid && is_signed_by_expected(&identity, ring, purpose) && names_service(&identity, ring, purpose)
+    {
         return Ok(identity);
     }
     tracing::info!(%id, "the certificate is not valid now: issuing a new one");
@@ -161,7 +172,8 @@ fn reissue(
     let (key, now, set) = (public_key_of(csr)?, OffsetDateTime::from(clock::now()), ring.set());
     let (issued, ca_pem) = match purpose {
         CertificatePurpose::Agents => {
-            (set.presented().agents.issue_agents_server(id, &key, now)?, set.agents_ca())
+            let service = ring.services().name_of(Role::Coordinator);
+            (set.presented().agents.issue_agents_server_for(id, &key, now, service)?, set.agents_ca())
         }
         CertificatePurpose::Peers => (set.signing().peers.issue_peer(id, &key, now)?, set.peers_ca()),
     };

@@ -1,6 +1,9 @@
 //! The certificate authorities of a running coordinator, which a rotation replaces.
 
-use crate::authority::{Authorities, AuthorityError, AuthoritySet, lifetime_of};
+use crate::{
+    authority::{Authorities, AuthorityError, AuthoritySet, lifetime_of},
+    services::Services,
+};
 use arc_swap::ArcSwap;
 use netguard_core::identity::Role;
 use netguard_ledger::Ledger;
@@ -24,6 +27,7 @@ pub struct KeyRing {
     /// Held by whoever changes the set.
     changing: Mutex<()>,
     longest_lifetime: Duration,
+    services: Services,
 }
 
 impl KeyRing {
@@ -37,7 +41,19 @@ impl KeyRing {
             changes: watch::Sender::new(0),
             changing: Mutex::new(()),
             longest_lifetime: longest_lifetime.max(MIN_LIFETIME),
+            services: Services::default(),
         })
+    }
+
+    /// Sets the Services whose names the certificates of coordinators and responders contain.
+    #[must_use]
+    pub fn with_services(self, services: Services) -> Self {
+        Self { services, ..self }
+    }
+
+    #[must_use]
+    pub const fn services(&self) -> &Services {
+        &self.services
     }
 
     #[must_use]

@@ -18,7 +18,7 @@ pub use membership::{become_member, leave};
 pub use pod_setup::{keep_ca_published, keep_owner_renewed, prepare};
 pub use review::{PodIdentity, ReviewError, Reviewer, agent_name};
 
-use crate::node::HostPort;
+use crate::{node::HostPort, services::Services};
 use netguard_core::identity::Role;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, de::Error as _};
@@ -42,6 +42,14 @@ pub struct KubernetesConfig {
     pub publish_in: Vec<String>,
     /// The address of the coordinators' Service, through which any of them can be reached.
     pub server: HostPort,
+    /// The address at which hosts outside the Kubernetes cluster reach the coordinators. Join tokens name it, and so do
+    /// the coordinators' certificates.
+    #[serde(default)]
+    pub external: Option<HostPort>,
+    /// The Service at which ingress controllers query responders, as `NAME.NAMESPACE.svc:PORT`. The certificates of
+    /// responders are then also valid for a server with that name.
+    #[serde(default)]
+    pub forward_auth: Option<HostPort>,
     /// Service accounts as `namespace/name`, and the role that their pods get.
     #[serde(deserialize_with = "accounts")]
     #[schemars(with = "BTreeMap<String, String>")]
@@ -87,6 +95,16 @@ fn accounts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<Strin
 }
 
 impl KubernetesConfig {
+    /// Returns the Services whose names certificates contain.
+    #[must_use]
+    pub fn services(&self) -> Services {
+        Services {
+            external: self.external.clone(),
+            forward_auth: self.forward_auth.clone(),
+            ca_config_map: Some(self.published.clone()),
+        }
+    }
+
     /// Returns the ordinal of the pod that advertises `address`: 2 for `netguard-2.peers.security.svc`.
     fn ordinal(&self, address: &HostPort) -> Option<u64> {
         let pod = address.host().split('.').next()?;

@@ -21,6 +21,7 @@ pub mod raft;
 pub mod recover;
 pub mod root_admin;
 pub mod rotation;
+pub mod services;
 pub mod setup;
 pub mod simulation;
 pub mod store;

@@ -24,6 +24,10 @@ pub struct ForwardAuthConfig {
     /// The reverse proxies whose information about the client is trusted.
     #[serde(deserialize_with = "prefixes")]
     pub trusted_proxies: Vec<Prefix>,
+    /// Further networks from which proxies may query, such as that of pods. Unlike `trusted_proxies`, the other addresses
+    /// in them are clients, and cannot name one.
+    #[serde(deserialize_with = "prefixes")]
+    pub queries_from: Vec<Prefix>,
     /// The header in which proxies name the client. It has a list of addresses; the last one that is not a
     /// trusted proxy is the client.
     #[serde(deserialize_with = "header")]
@@ -76,6 +80,7 @@ impl Default for ForwardAuthConfig {
             listen: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), PORT),
             tls: None,
             trusted_proxies: ["127.0.0.0/8", "::1"].into_iter().filter_map(|p| p.parse().ok()).collect(),
+            queries_from: Vec::new(),
             header: HeaderName::from_static("x-forwarded-for"),
             on_error: OnError::default(),
             nginx_config: netguard_access::nginx::USUAL_FILE.into(),
@@ -98,6 +103,10 @@ impl ForwardAuthConfig {
             "forward_auth.trusted_proxies includes every address, so any client could pretend to be another one; list only the proxies"
         );
         anyhow::ensure!(
+            !self.queries_from.iter().any(|prefix| prefix.prefix_len() == 0),
+            "forward_auth.queries_from includes every address, so anybody could query about any client; list only your networks"
+        );
+        anyhow::ensure!(
             !self.trusted_proxies.is_empty(),
             "forward_auth.trusted_proxies is empty, so no proxy could ask about a client; list the proxies"
         );
@@ -111,6 +120,10 @@ impl ForwardAuthConfig {
 
     pub(super) fn trusts(&self, peer: IpAddr) -> bool {
         is_trusted(peer, &self.trusted_proxies)
+    }
+
+    pub(super) fn may_query(&self, peer: IpAddr) -> bool {
+        self.trusts(peer) || is_trusted(peer, &self.queries_from)
     }
 }
 
@@ -130,7 +143,7 @@ fn prefixes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Prefix>, D
     Vec::<String>::deserialize(deserializer)?
         .into_iter()
         .map(|text| {
-            let bad = |error| D::Error::custom(format!("trusted_proxies: `{text}` is {error}"));
+            let bad = |error| D::Error::custom(format!("`{text}` is {error}"));
             text.parse().map_err(bad)
         })
         .collect()

@@ -2,7 +2,7 @@
 
 use super::{
     Answer,
-    forward::{Responder, answer_headers, joined},
+    forward::{LastHop, Responder, answer_headers, joined},
     websites::Querier,
 };
 use netguard_proto::{
@@ -27,9 +27,9 @@ impl Authorization for Responder {
     async fn check(&self, request: Request<CheckRequest>) -> Result<Response<CheckResponse>, Status> {
         let caller = request.extensions().get::<Caller>().copied();
         // Other callers must not learn about clients.
-        if !caller.is_some_and(|Caller(peer)| self.config.trusts(peer)) {
+        if !caller.is_some_and(|Caller(peer)| self.config.may_query(peer)) {
             return Err(Status::permission_denied(
-                "only the proxies in forward_auth.trusted_proxies may call this method",
+                "only the proxies in forward_auth.trusted_proxies or queries_from may call this method",
             ));
         }
         let check = AuthorizationCheck::try_from(request.into_inner())?;
@@ -49,7 +49,7 @@ impl Authorization for Responder {
             languages,
             cookies,
         };
-        let answer = self.decide(source, named, Some(source), &visit, Querier::Other);
+        let answer = self.decide(LastHop::ClientOfEnvoy(source), named, &visit, Querier::Other);
         Ok(Response::new(response_for(&answer)))
     }
 }

@@ -31,22 +31,35 @@ pub(super) struct Responder {
     pub(super) metrics: ForwardAuthMetrics,
 }
 
+/// The address that follows those in the header.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum LastHop {
+    /// The proxy that queries.
+    Querier(IpAddr),
+    /// The peer of an Envoy that may query. It is the client if the header names none.
+    ClientOfEnvoy(IpAddr),
+}
+
 impl Responder {
-    /// Decides about a request that the proxy `peer` received, with the values of the header that names the
-    /// client. `unnamed` is the client if the header names none.
+    /// Decides about a request that a proxy received, with the values of the header that names the client.
     pub(super) fn decide<'a>(
         &self,
-        peer: IpAddr,
+        last_hop: LastHop,
         values: impl DoubleEndedIterator<Item = &'a [u8]>,
-        unnamed: Option<IpAddr>,
         visit: &Visit<'_>,
         querier: Querier,
     ) -> Answer {
         let began = Instant::now();
         let (web, now) = (self.forward_auth.web(), now());
+        let (peer, own_proxy, unnamed) = match last_hop {
+            LastHop::Querier(peer) => (peer, Some(peer.to_canonical()), None),
+            LastHop::ClientOfEnvoy(peer) => (peer, None, Some(peer)),
+        };
         // A front may name clients, but only through one of our own proxies.
         let is_proxy = |address| {
-            self.config.trusts(address) || self.config.trusts(peer) && web.access().fronts.contains(address)
+            self.config.trusts(address)
+                || querier != Querier::Untrusted
+                    && (own_proxy == Some(address) || web.access().fronts.contains(address))
         };
         let client = match client_behind(peer, values, is_proxy) {
             Err(ClientAddressError::Missing) => unnamed.ok_or(ClientAddressError::Missing),
@@ -86,13 +99,12 @@ impl Responder {
         let visit = Visit { host, method, target, agent, accept, languages, cookies };
         let is_auth_request = request.uri().path() == NGINX;
         let answer = self.decide(
-            peer,
+            LastHop::Querier(peer),
             values.into_iter(),
-            None,
-            &if self.config.trusts(peer) { visit } else { Visit::default() },
+            &if self.config.may_query(peer) { visit } else { Visit::default() },
             querier(&self.config, request.uri().path(), peer),
         );
-        if is_auth_request && self.config.trusts(peer) {
+        if is_auth_request && self.config.may_query(peer) {
             self.forward_auth.record_nginx();
         }
         let mut response = response_for(&answer, is_auth_request);
@@ -110,7 +122,7 @@ fn querier(config: &ForwardAuthConfig, path: &str, peer: IpAddr) -> Querier {
     let peer = peer.to_canonical();
     let is_on_this_host = peer.is_loopback() || peer == config.listen.ip();
     match path {
-        _ if !config.trusts(peer) => Querier::Untrusted,
+        _ if !config.may_query(peer) => Querier::Untrusted,
         NGINX => Querier::CheckedNginx,
         NGINX_LUA if is_on_this_host || config.nginx_config != Path::new(USUAL_FILE) => Querier::CheckedNginx,
         _ => Querier::Other,

@@ -70,7 +70,7 @@ pub async fn listen(
             let listener = bind(responder.config.listen, tls, "gate_listener", dropped).await;
             let config = responder.config.clone();
             let listener = listener.map(|listener| {
-                let is_trusted = move |address| config.trusts(address);
+                let is_trusted = move |address| config.may_query(address);
                 listener.with_limits(Limits::for_proxies()).with_http2().for_proxies(is_trusted)
             });
             let address = listener.as_ref().map_err(|e| std::io::Error::new(e.kind(), e.to_string()));

@@ -261,6 +261,24 @@ async fn only_trusted_proxies_name_the_client() {
 }
 
 #[tokio::test]
+async fn in_a_network_that_may_query_only_fronts_name_another_client() {
+    let listener = Listener::open(|config| {
+        config.trusted_proxies = vec!["192.0.2.0/24".parse().unwrap()];
+        config.queries_from = ["127.0.0.0/8", "10.200.0.0/16"].map(|it| it.parse().unwrap()).into();
+    })
+    .await;
+    let (balancer, pod) = ("10.200.8.2", "10.200.1.7");
+    let fronts = [balancer].map(|it| it.parse::<netguard_core::net::Prefix>().unwrap()).into_iter().collect();
+    listener.gate.web().set(WebAccess { fronts, ..WebAccess::default() });
+
+    for (last_hop, passes) in [(balancer, false), (pod, true)] {
+        let by_http = listener.request("/", &format!("X-Forwarded-For: {BLOCKED}, {last_hop}\r\n")).await;
+        let by_envoy = listener.check(last_hop, Some(BLOCKED)).await.unwrap().status.unwrap();
+        assert_eq!((by_http.status == 200, by_envoy.code == 0), (passes, passes), "{last_hop}");
+    }
+}
+
+#[tokio::test]
 async fn the_configuration_decides_about_clients_without_an_address() {
     let unreadable = [
         ("", "no-client-address"),

@@ -15,7 +15,7 @@ use super::{
 };
 use anyhow::{Context as _, bail, ensure};
 use netguard_access::Proxy;
-use netguard_admin::ProxyConfigArgs;
+use netguard_admin::{ProxyConfigArgs, ProxyKind};
 use netguard_core::identity::Role;
 use netguard_daemon::{drain::Drain, say};
 use netguard_responder::{config::ResponderConfig, site_probe as probe};
@@ -39,8 +39,8 @@ const LAST_CONNECTIONS: Duration = Duration::from_secs(1);
 pub(crate) async fn change(args: &ProxyConfigArgs, place: &Place) -> anyhow::Result<()> {
     ensure!(rustix::process::geteuid().is_root(), "this command needs root: run it with sudo");
     let server = match args.proxy {
-        Proxy::NginxLua => nginx::find(args)?,
-        Proxy::Apache => apache::find(args)?,
+        ProxyKind::Server(Proxy::NginxLua) => nginx::find(args)?,
+        ProxyKind::Server(Proxy::Apache) => apache::find(args)?,
         other => bail!(
             "this works with nginx and apache: print the lines with `netguard proxy-config {}`",
             other.name()

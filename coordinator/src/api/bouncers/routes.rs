@@ -146,6 +146,7 @@ impl BouncerApi {
             address: None,
             generation: 0,
             is_renamed: false,
+            is_server: false,
         };
         if identity.role == Role::Bouncer {
             let is_valid = identity.cluster == self.registry.cluster() && begin <= now && now < end;

@@ -2,7 +2,10 @@
 
 use super::{SpiffeParts, certificates};
 use data_encoding::HEXLOWER;
-use std::time::{Duration, SystemTime};
+use std::{
+    net::IpAddr,
+    time::{Duration, SystemTime},
+};
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate};
 
 /// Maximum length of an identity URI in bytes: three names of 63, and the rest.
@@ -25,6 +28,8 @@ pub struct PeerCert {
     pub issuer: [u8; 32],
     /// Distinguishes the machines that had a name one after the other. It is the organisational unit of the subject, or 0.
     pub generation: u64,
+    /// The DNS names and IP addresses for which it is valid as a server.
+    pub server_names: Vec<String>,
 }
 
 impl PeerCert {
@@ -87,12 +92,14 @@ pub fn peer_identity_from_cert(der: &[u8]) -> Result<PeerCert, PeerCertError> {
         .ok_or(PeerCertError::NoUri)?
         .value;
     let mut uri = None;
+    let mut server_names = Vec::new();
     for name in &names.general_names {
         match name {
             GeneralName::URI(_) if uri.is_some() => return Err(PeerCertError::SeveralUris),
             GeneralName::URI(text) => uri = Some(*text),
             GeneralName::DNSName(name) if name.contains('*') => return Err(PeerCertError::Wildcard),
-            GeneralName::DNSName(_) | GeneralName::IPAddress(_) => {}
+            GeneralName::DNSName(name) => server_names.push((*name).to_owned()),
+            GeneralName::IPAddress(bytes) => server_names.extend(address_of(bytes).map(|it| it.to_string())),
             _ => return Err(PeerCertError::UnsupportedName),
         }
     }
@@ -111,6 +118,7 @@ pub fn peer_identity_from_cert(der: &[u8]) -> Result<PeerCert, PeerCertError> {
     Ok(PeerCert {
         generation: unit.and_then(|unit| unit.as_str().ok()?.parse().ok()).unwrap_or_default(),
         uri: uri.to_owned(),
+        server_names,
         spiffe,
         not_before: to_time(validity.not_before.timestamp())?,
         not_after: to_time(validity.not_after.timestamp())?,
@@ -125,6 +133,11 @@ pub fn peer_identity_from_cert(der: &[u8]) -> Result<PeerCert, PeerCertError> {
 pub fn peer_identity_from_pem(pem: &str) -> Result<PeerCert, PeerCertError> {
     let all = certificates("the certificate", pem).map_err(|_| PeerCertError::NotACertificate)?;
     all.first().map_or(Err(PeerCertError::NotACertificate), |leaf| peer_identity_from_cert(leaf))
+}
+
+fn address_of(bytes: &[u8]) -> Option<IpAddr> {
+    let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
+    v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 
 fn to_time(seconds: i64) -> Result<SystemTime, PeerCertError> {

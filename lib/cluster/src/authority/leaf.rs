@@ -58,11 +58,25 @@ impl CertificateAuthority {
         lifetime: Duration,
         generation: u64,
     ) -> Result<Issued, AuthorityError> {
-        let mut parameters = parameters_for(identity, None)?;
-        parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
-        if generation > 0 {
-            parameters.distinguished_name.push(rcgen::DnType::OrganizationalUnitName, generation.to_string());
-        }
+        self.sign(client_parameters(identity, generation)?, public_key, now, lifetime)
+    }
+
+    /// Issues the same certificate for an agent that also answers as `service`. It is valid for no other server, and so
+    /// never for a coordinator.
+    ///
+    /// Errors: see [`AuthorityError`].
+    pub fn issue_serving_client(
+        &self,
+        identity: &SpiffeId,
+        public_key: &SubjectPublicKeyInfo,
+        now: OffsetDateTime,
+        lifetime: Duration,
+        generation: u64,
+        service: &str,
+    ) -> Result<Issued, AuthorityError> {
+        let mut parameters = client_parameters(identity, generation)?;
+        parameters.subject_alt_names.push(server_name(service)?);
+        parameters.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         self.sign(parameters, public_key, now, lifetime)
     }
 
@@ -76,7 +90,21 @@ impl CertificateAuthority {
         public_key: &SubjectPublicKeyInfo,
         now: OffsetDateTime,
     ) -> Result<Issued, AuthorityError> {
+        self.issue_agents_server_for(identity, public_key, now, None)
+    }
+
+    /// Issues the same certificate, which is also valid for the name or address of a Service.
+    ///
+    /// Errors: see [`AuthorityError`].
+    pub fn issue_agents_server_for(
+        &self,
+        identity: &SpiffeId,
+        public_key: &SubjectPublicKeyInfo,
+        now: OffsetDateTime,
+        service: Option<&str>,
+    ) -> Result<Issued, AuthorityError> {
         let mut parameters = parameters_for(identity, Some(COORDINATOR_SERVER_NAME))?;
+        parameters.subject_alt_names.extend(service.map(server_name).transpose()?);
         parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         self.with_chain(self.sign(parameters, public_key, now, COORDINATOR_LIFETIME)?)
     }
@@ -100,6 +128,22 @@ impl CertificateAuthority {
     fn with_chain(&self, issued: Issued) -> Result<Issued, AuthorityError> {
         Ok(Issued { pem: format!("{}{}", issued.pem, self.certificate_pem()), ..issued })
     }
+}
+
+fn client_parameters(identity: &SpiffeId, generation: u64) -> Result<CertificateParams, AuthorityError> {
+    let mut parameters = parameters_for(identity, None)?;
+    parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+    if generation > 0 {
+        parameters.distinguished_name.push(rcgen::DnType::OrganizationalUnitName, generation.to_string());
+    }
+    Ok(parameters)
+}
+
+fn server_name(host: &str) -> Result<SanType, AuthorityError> {
+    Ok(match host.parse() {
+        Ok(address) => SanType::IpAddress(address),
+        Err(_) => SanType::DnsName(Ia5String::try_from(host)?),
+    })
 }
 
 fn parameters_for(

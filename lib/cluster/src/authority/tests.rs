@@ -199,3 +199,26 @@ fn the_keys_of_the_authorities_are_encrypted_once_the_operator_provides_a_key() 
     let refused = Authorities::read(&ca, None).unwrap_err().to_string();
     assert!(refused.contains("agents.key.pem is encrypted: provide the key"), "{refused}");
 }
+
+#[test]
+fn a_certificate_for_a_service_is_valid_for_that_server_alone() {
+    let (ca, now) = (CertificateAuthority::create("test").unwrap(), OffsetDateTime::now_utc());
+    let key = public_key_of(&csr(&KeyPair::generate().unwrap(), CertificateParams::default())).unwrap();
+    let (responder, service) = (identity(Role::Responder, "node-1"), "netguard-forward-auth.agents.svc");
+
+    let issued = ca.issue_serving_client(&responder, &key, now, AGENT_LIFETIME, 0, service).unwrap();
+
+    let found = leaf(&issued.pem);
+    assert_eq!((found.dns, found.client, found.server), (vec![service.to_owned()], true, true));
+}
+
+#[test]
+fn a_coordinator_is_also_valid_for_its_external_name_or_address() {
+    let (ca, now) = (CertificateAuthority::create("test").unwrap(), OffsetDateTime::now_utc());
+    let key = public_key_of(&csr(&KeyPair::generate().unwrap(), CertificateParams::default())).unwrap();
+    for external in ["netguard.example.org", "203.0.113.80", "2001:db8::80"] {
+        let issued = ca.issue_agents_server_for(&identity(Role::Coordinator, "1"), &key, now, Some(external));
+        let found = netguard_daemon::identity::peer_identity_from_pem(&issued.unwrap().pem).unwrap();
+        assert_eq!(found.server_names, ["coordinator.netguard.internal", external]);
+    }
+}

@@ -39,6 +39,8 @@ const PUBLISH_INTERVAL: Duration = Duration::from_secs(60);
 pub(super) const LEFT_MARKER: &str = "left";
 /// The certificate's name in the ConfigMap.
 const CA_KEY: &str = "ca.pem";
+/// The name under which ingress controllers look for the same text.
+const CONTROLLERS_CA_KEY: &str = "ca.crt";
 
 /// Returns when there is a node in the data directory and its cluster's CA is published.
 ///
@@ -115,6 +117,7 @@ pub fn prepare<'a>(
 pub fn keep_ca_published(kubernetes: KubernetesConfig, ring: Arc<KeyRing>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut failed = BTreeSet::new();
+        let mut rotations = ring.changes();
         loop {
             let ca = ring.set().agents_ca();
             let others = kubernetes.publish_in.iter().map(Some);
@@ -143,7 +146,9 @@ pub fn keep_ca_published(kubernetes: KubernetesConfig, ring: Arc<KeyRing>) -> Bo
                     Err(_) => {}
                 }
             }
-            tokio::time::sleep(if failed.is_empty() { PUBLISH_INTERVAL } else { PAUSES.1 }).await;
+            // Ingress controllers have to know a new authority before responders present its certificates.
+            let pause = if failed.is_empty() { PUBLISH_INTERVAL } else { PAUSES.1 };
+            let _ = tokio::time::timeout(pause, rotations.changed()).await;
         }
     })
 }
@@ -271,7 +276,7 @@ async fn publish_in_own_namespace(
 ) -> anyhow::Result<bool> {
     match published_ca(api, kubernetes).await? {
         // After a rotation, the others do not know the published one any more.
-        Some(known) if known != ca && setup::shares_certificate(&known, ca) => {
+        Some(known) if setup::shares_certificate(&known, ca) => {
             publish(api, api.default_namespace(), &kubernetes.published, ca).await?;
             Ok(true)
         }
@@ -288,12 +293,16 @@ async fn publish(api: &Client, namespace: &str, name: &str, ca: &str) -> Result<
     let labels = BTreeMap::from([("app.kubernetes.io/part-of".to_owned(), "netguard".to_owned())]);
     let map = ConfigMap {
         metadata: ObjectMeta { name: Some(name.to_owned()), labels: Some(labels), ..ObjectMeta::default() },
-        data: Some(BTreeMap::from([(CA_KEY.to_owned(), ca.to_owned())])),
+        data: Some([CA_KEY, CONTROLLERS_CA_KEY].map(|key| (key.to_owned(), ca.to_owned())).into()),
         ..ConfigMap::default()
     };
-    match answer(maps.get_opt(name)).await?.map(ca_in) {
-        Some(Some(known)) if known == ca => Ok(()),
-        Some(_) => answer(maps.patch(name, &PatchParams::default(), &Patch::Merge(&map))).await.map(drop),
+    let is_complete = |known: ConfigMap| {
+        let data = known.data.unwrap_or_default();
+        [CA_KEY, CONTROLLERS_CA_KEY].iter().all(|key| data.get(*key).is_some_and(|text| text == ca))
+    };
+    match answer(maps.get_opt(name)).await?.map(is_complete) {
+        Some(true) => Ok(()),
+        Some(false) => answer(maps.patch(name, &PatchParams::default(), &Patch::Merge(&map))).await.map(drop),
         None => match answer(maps.create(&PostParams::default(), &map)).await {
             // Another pod has just created it. If that one has another CA, the next check finds out.
             Err(ApiError::Refused(status)) if status.is_already_exists() => Ok(()),

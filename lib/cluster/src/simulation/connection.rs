@@ -43,6 +43,7 @@ impl Connection {
             public_key: Vec::new(),
             issuer: [0; 32],
             generation: 0,
+            server_names: Vec::new(),
         };
         let remote = ([192, 0, 2, 1], 7444).into();
         Self { stream, peer: PeerInfo { remote, cert: Some(Arc::new(certificate)) } }
