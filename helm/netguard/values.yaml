@@ -16,6 +16,9 @@ image:
 # -- Labels for every object, in addition to the usual ones
 commonLabels: {}
 
+# -- Further objects of the release, as maps or texts. Both may contain templates
+extraObjects: []
+
 # -- Also create the namespace of the coordinators, with its Pod Security labels. This is for `helm template | kubectl
 # apply`: Helm itself creates the namespace that it installs into
 createNamespace: false
@@ -34,6 +37,8 @@ telemetry:
   # always sent
   sample: null
 
+# -- The policy, with the fields of `netguard policy show`, such as `trusted: {fronts: [10.0.8.0/24]}`. With any field besides
+# `mode`, every install and upgrade replaces the whole policy, and `mode` has to be set
 policy:
   # -- The mode of automatic decisions, which is set at every install and upgrade: `simulate` or `enforce`. If it is
   # empty, the mode does not change, and a new cluster simulates. Decisions of admins are always enforced
@@ -41,7 +46,7 @@ policy:
 
 fleet:
   # -- The text of a file for `netguard-admin config apply`, which runs at every install and upgrade. Give it with
-  # `--set-file fleet.file=fleet.yaml`. It replaces `policy.mode`
+  # `--set-file fleet.file=fleet.yaml`. It replaces `policy`
   file: ""
   # -- Also remove the entries that a section of the file no longer has
   prune: false
@@ -100,6 +105,31 @@ coordinator:
   antiAffinity: soft
   # -- Annotations of the coordinators' pods
   podAnnotations: {}
+  # -- The affinity of the pods. A `podAntiAffinity` replaces the chart's
+  affinity: {}
+  # -- Further labels of the pods
+  podLabels: {}
+  # -- Further environment variables of the container, as in a pod
+  env: []
+  # -- Further volumes of the pods
+  extraVolumes: []
+  # -- Where the container mounts them
+  extraVolumeMounts: []
+  external:
+    # -- Create a Service at which hosts outside the cluster join, see docs/reference/kubernetes.md
+    enabled: false
+    # -- `LoadBalancer`, `NodePort`, or `ClusterIP` behind a proxy that passes TLS through
+    type: LoadBalancer
+    # -- HOST:PORT at which hosts reach it, which join tokens name. PORT becomes that of the load balancer, or the node port
+    address: ""
+    # -- The node port, if it is not that of `address`
+    nodePort: null
+    # -- By default `Local` for a load balancer, which keeps the addresses of hosts, and `Cluster` for a node port
+    externalTrafficPolicy: ""
+    # -- The networks that the load balancer admits, by default all
+    loadBalancerSourceRanges: []
+    # -- Annotations of the Service, such as those for an internal load balancer
+    annotations: {}
   # -- How long and how much of the event stream coordinators store: `keep`, by default 30d, and `max_size`, by default
   # 4GiB. It never takes more than half of the volume
   history: {}
@@ -167,6 +197,18 @@ sensor:
       memory: 448Mi
   # -- The number or share of nodes that may be without a sensor during an upgrade
   maxUnavailable: 20%
+  # -- The affinity of the pods, in addition to `agents.nodeSelector`
+  affinity: {}
+  # -- Further labels of the pods
+  podLabels: {}
+  # -- Annotations of the pods, in addition to `agents.podAnnotations`
+  podAnnotations: {}
+  # -- Further environment variables of the container, as in a pod
+  env: []
+  # -- Further volumes of the pods
+  extraVolumes: []
+  # -- Where the container mounts them
+  extraVolumeMounts: []
   # -- Mount the logs of the node's pods, in which sensors find those of web servers. See docs/reference/logs.md
   podLogs: true
   # -- A directory of the nodes with the logs of Zeek, which sensors find under the same path. See docs/reference/logs.md
@@ -190,6 +232,18 @@ responder:
   ebpf: auto
   # -- The number or share of nodes that may be without a responder during an upgrade. Their rules stay in the kernel
   maxUnavailable: 20%
+  # -- The affinity of the pods, in addition to `agents.nodeSelector`
+  affinity: {}
+  # -- Further labels of the pods
+  podLabels: {}
+  # -- Annotations of the pods, in addition to `agents.podAnnotations`
+  podAnnotations: {}
+  # -- Further environment variables of the container, as in a pod
+  env: []
+  # -- Further volumes of the pods
+  extraVolumes: []
+  # -- Where the container mounts them
+  extraVolumeMounts: []
   # -- Networks from which the nodes are managed. Open connections from these networks are never interrupted
   managementNetworks: []
   forwardAuth:
@@ -197,9 +251,11 @@ responder:
     enabled: false
     # -- The port of the node and of the Service
     port: 9446
-    # -- An existing TLS Secret in the namespace of the agents, with a certificate for the name of the Service
+    # -- A TLS Secret in the namespace of the agents, for the name of the Service, instead of the fleet's certificate
     tlsSecret: ""
-    # -- The networks of the pods that query it
+    # -- The networks from which ingress controllers may query. Narrow them to those of your pods and nodes
+    queriesFrom: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, "fc00::/7"]
+    # -- Further proxies that may query, and that may name a client. Load balancers belong in `policy.trusted.fronts`
     trustedProxies: []
     # -- Visitors with a `web` block get the challenge, and are not dropped by the firewall
     challenge: false
@@ -237,6 +293,18 @@ decoy:
   nodeSelector: {}
   # -- Taints of nodes that it may run on nevertheless
   tolerations: []
+  # -- The affinity of the pods
+  affinity: {}
+  # -- Further labels of the pods
+  podLabels: {}
+  # -- Annotations of the pods
+  podAnnotations: {}
+  # -- Further environment variables of the container, as in a pod
+  env: []
+  # -- Further volumes of the pods
+  extraVolumes: []
+  # -- Where the container mounts them
+  extraVolumeMounts: []
 
 relay:
   # -- Run relays also without the next three values, for channels that people add in the console
@@ -264,6 +332,16 @@ relay:
   tolerations: []
   # -- Annotations of the relays' pods
   podAnnotations: {}
+  # -- The affinity of the pods. A `podAntiAffinity` replaces the chart's
+  affinity: {}
+  # -- Further labels of the pods
+  podLabels: {}
+  # -- Further environment variables of the container, as in a pod
+  env: []
+  # -- Further volumes of the pods
+  extraVolumes: []
+  # -- Where the container mounts them
+  extraVolumeMounts: []
   # -- Annotations of the relays' service account, such as `eks.amazonaws.com/role-arn` for outputs with `use_role`
   serviceAccountAnnotations: {}
 
@@ -318,6 +396,16 @@ console:
   tolerations: []
   # -- Annotations of the consoles' pods
   podAnnotations: {}
+  # -- The affinity of the pods. A `podAntiAffinity` replaces the chart's
+  affinity: {}
+  # -- Further labels of the pods
+  podLabels: {}
+  # -- Further environment variables of the container, as in a pod
+  env: []
+  # -- Further volumes of the pods
+  extraVolumes: []
+  # -- Where the container mounts them
+  extraVolumeMounts: []
   # -- Further settings of the configuration file, see docs/reference/configuration.md
   config: {}
 

@@ -42,6 +42,15 @@ coordinator.replica=3
 clusterName=Prod
 policy.mode=observe
 policy.mode=enforce,fleet.file=allowlist:
+policy.trusted.fronts={10.0.8.0/24}
+policy.trusted.fronts={10.0.8.0/24},fleet.file=allowlist:
+coordinator.external.address=join.example.org:7443
+coordinator.external.enabled=true,coordinator.external.address=join.example.org
+coordinator.external.enabled=true,coordinator.external.type=NodePort,coordinator.external.loadBalancerSourceRanges={10.0.0.0/8}
+responder.forwardAuth.queriesFrom={0.0.0.0/0}
+sensor.affinity.nodeSelector.zone=a
+console.env.TZ=UTC
+relay.extraVolumeMounts[0].name=company
 sensor.interfaces={}
 neverBlock={office}
 geoip.files={location.db}

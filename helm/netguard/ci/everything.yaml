@@ -7,6 +7,11 @@ image:
   pullSecrets: [registry]
 commonLabels:
   team: platform
+extraObjects:
+  - apiVersion: v1
+    kind: ConfigMap
+    metadata: {name: "{{ .Release.Name }}-authorities", namespace: "{{ .Release.Namespace }}"}
+    data: {README: The authorities of our company.}
 createNamespace: true
 telemetry:
   log: info,netguard_coordinator=debug
@@ -15,6 +20,10 @@ telemetry:
   sample: 0.01
 policy:
   mode: enforce
+  trusted:
+    fronts: [10.0.8.0/24]
+  groups:
+    web: {labels: {role: web}, application: on}
 neverBlock: [198.51.100.0/24, "2001:db8:1::/48"]
 geoip:
   files: [GeoLite2-Country.mmdb, GeoLite2-ASN.mmdb]
@@ -41,6 +50,23 @@ coordinator:
   antiAffinity: hard
   podAnnotations:
     example.com/owner: platform
+  affinity: &affinity
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms:
+          - matchExpressions: [{key: eks.amazonaws.com/compute-type, operator: NotIn, values: [fargate]}]
+  podLabels: &labels {cost-center: security, app.kubernetes.io/component: ignored}
+  env: &env [{name: TZ, value: Europe/Berlin}]
+  extraVolumes: &volumes [{name: company, configMap: {name: netguard-authorities, optional: true}}]
+  extraVolumeMounts: &mounts [{name: company, mountPath: /etc/company, readOnly: true}]
+  external:
+    enabled: true
+    address: join.example.org:443
+    nodePort: 30743
+    externalTrafficPolicy: Cluster
+    loadBalancerSourceRanges: [198.51.100.0/24]
+    annotations:
+      networking.gke.io/load-balancer-type: Internal
   history:
     keep: 90d
     max_size: 8GiB
@@ -73,6 +99,12 @@ agents:
   podAnnotations:
     example.com/owner: platform
 sensor:
+  affinity: *affinity
+  podLabels: *labels
+  podAnnotations: {example.com/role: sensor}
+  env: *env
+  extraVolumes: *volumes
+  extraVolumeMounts: *mounts
   interfaces: ["en*", "!enp9s0"]
   maxUnavailable: 1
   config:
@@ -80,15 +112,26 @@ sensor:
     capture:
       workers: 2
 responder:
+  affinity: *affinity
+  podLabels: *labels
+  podAnnotations: {example.com/role: responder}
+  env: *env
+  extraVolumes: *volumes
+  extraVolumeMounts: *mounts
   ebpf: on
   managementNetworks: [10.1.0.0/16]
   config:
   forwardAuth:
     enabled: true
-    tlsSecret: forward-auth
-    trustedProxies: [10.42.0.0/16]
+    queriesFrom: [10.42.0.0/16]
+    trustedProxies: [10.43.0.7]
     challenge: true
 relay:
+  affinity: *affinity
+  podLabels: *labels
+  env: *env
+  extraVolumes: *volumes
+  extraVolumeMounts: *mounts
   outputs:
     - to: opensearch
       url: https://search.example:9200
@@ -114,6 +157,11 @@ relay:
   podAnnotations:
     example.com/owner: platform
 console:
+  affinity: *affinity
+  podLabels: *labels
+  env: *env
+  extraVolumes: *volumes
+  extraVolumeMounts: *mounts
   replicas: 3
   publicUrl: https://netguard.example.org
   tlsSecret: netguard-console-certificate
@@ -157,6 +205,12 @@ monitoring:
   alerts: true
   alertsConfigMap: true
 decoy:
+  affinity: *affinity
+  podLabels: *labels
+  podAnnotations: {example.com/role: decoy}
+  env: *env
+  extraVolumes: *volumes
+  extraVolumeMounts: *mounts
   enabled: true
   listen: [ssh, telnet, ftp, http, https, mysql, smb, modbus, "ssh:2222"]
   sparePorts: [2323]

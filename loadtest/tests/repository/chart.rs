@@ -24,6 +24,8 @@ const RENDERED_FILES: &[&str] =
     &["k8s/netguard.yaml", "k8s/netguard-ha.yaml", "helm/netguard/ci/golden/everything.yaml"];
 /// Variables that Kubernetes inserts into others.
 const KUBERNETES_VARIABLES: &[&str] = &["POD_NAME", "HOST_IP"];
+/// The variable that ci/everything.yaml adds to each component.
+const USERS_VARIABLE: &str = "TZ";
 
 fn objects(file: &str) -> Vec<Value> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file);
@@ -90,7 +92,8 @@ fn every_container_has_valid_arguments_and_variables() {
                 variables(&netguard_admin::Cli::command(), &mut known);
                 for variable in list(&container["env"]) {
                     let name = variable["name"].as_str().unwrap();
-                    assert!(known.contains(name), "{file}: {} reads no {name}", command_line[0]);
+                    let is_known = known.contains(name) || name == USERS_VARIABLE;
+                    assert!(is_known, "{file}: {} reads no {name}", command_line[0]);
                 }
                 let result = parser.clone().try_get_matches_from(&command_line);
                 assert!(result.is_ok(), "{file}: {command_line:?}: {}", result.unwrap_err());
@@ -149,13 +152,13 @@ fn every_configuration_is_valid_and_matches_the_ports_of_its_container() {
         }
         let sensor: SensorConfig = parse_config("sensor.yaml", &configurations["sensor.yaml"]);
         sensor.check().unwrap();
-        // The check reads the files of the TLS Secret.
+        // The check reads the files of the responder's identity.
         let secret = tempfile::tempdir().unwrap();
         let made = rcgen::generate_simple_self_signed(["netguard-forward-auth".to_owned()]).unwrap();
-        std::fs::write(secret.path().join("tls.crt"), made.cert.pem()).unwrap();
-        std::fs::write(secret.path().join("tls.key"), made.signing_key.serialize_pem()).unwrap();
-        let text =
-            configurations["responder.yaml"].replace("/etc/netguard/tls", secret.path().to_str().unwrap());
+        std::fs::write(secret.path().join("cert.pem"), made.cert.pem()).unwrap();
+        std::fs::write(secret.path().join("key.pem"), made.signing_key.serialize_pem()).unwrap();
+        let text = configurations["responder.yaml"]
+            .replace("/var/lib/netguard/responder/identity", secret.path().to_str().unwrap());
         let responder: ResponderConfig = parse_config("responder.yaml", &text);
         responder.check().unwrap();
         let coordinator: Config = parse_config("coordinator.yaml", &configurations["coordinator.yaml"]);
@@ -245,6 +248,57 @@ fn the_relay_runs_only_if_there_is_something_to_send() {
         pods.any(|object| object["metadata"]["labels"]["app.kubernetes.io/component"] == "relay")
     };
     assert_eq!(RENDERED_FILES.iter().map(|file| runs(file)).collect::<Vec<_>>(), [false, false, true]);
+}
+
+#[test]
+fn every_component_takes_the_usual_values_and_keeps_its_own() {
+    let mut components = BTreeSet::new();
+    for object in objects(RENDERED_FILES[2])
+        .iter()
+        .filter(|object| object["spec"]["selector"]["matchLabels"].is_object())
+    {
+        let Some(pod) = pod_spec(object) else { continue };
+        let (metadata, container) = (&object["spec"]["template"]["metadata"], &pod["containers"][0]);
+        let component = metadata["labels"]["app.kubernetes.io/component"].as_str().unwrap();
+        let has = |entries: &Value, name: &str| list(entries).iter().any(|entry| entry["name"] == name);
+        assert_eq!(metadata["labels"]["cost-center"], "security", "{component}");
+        assert!(metadata["annotations"].as_object().unwrap().len() > 1, "{component}");
+        assert!(metadata["annotations"]["checksum/config"].is_string(), "{component}");
+        assert!(pod["affinity"]["nodeAffinity"].is_object(), "{component}");
+        let is_kept_apart = ["coordinator", "console", "relay"].contains(&component);
+        assert_eq!(pod["affinity"]["podAntiAffinity"].is_object(), is_kept_apart, "{component}");
+        assert!(has(&container["env"], USERS_VARIABLE), "{component}");
+        assert!(has(&pod["volumes"], "company") && has(&container["volumeMounts"], "company"), "{component}");
+        components.insert(component.to_owned());
+    }
+    assert_eq!(
+        Vec::from_iter(components),
+        ["console", "coordinator", "decoy", "relay", "responder", "sensor"]
+    );
+}
+
+#[test]
+fn certificates_and_tokens_name_the_services_of_the_release() {
+    let objects = objects(RENDERED_FILES[2]);
+    let find = |kind: &str, name: &str| {
+        objects.iter().find(|object| object["kind"] == kind && object["metadata"]["name"] == name).unwrap()
+    };
+    let text = find("ConfigMap", "netguard")["data"]["coordinator.yaml"].as_str().unwrap();
+    let services = parse_config::<Config>("coordinator.yaml", text).kubernetes.unwrap().services();
+
+    let responders = find("Service", "netguard-forward-auth");
+    let (namespace, ports) =
+        (responders["metadata"]["namespace"].as_str().unwrap(), &responders["spec"]["ports"]);
+    let address = format!("netguard-forward-auth.{namespace}.svc:{}", ports[0]["port"]);
+    assert_eq!(services.forward_auth.unwrap().to_string(), address);
+    // The objects that `proxy-config` prints for Envoy Gateway and Istio name this port.
+    assert!(
+        ports[1]["name"] == "grpc" && ports[1]["port"] == 50051 && ports[1]["targetPort"] == ports[0]["port"]
+    );
+    assert_eq!(
+        find("Service", "netguard-external")["spec"]["ports"][0]["port"],
+        services.external.unwrap().port()
+    );
 }
 
 /// Checks that the service accounts of the pods have the right roles in the coordinators' configuration.

@@ -50,16 +50,13 @@ spec:
       maxUnavailable: {{ .values.maxUnavailable }}
   template:
     metadata:
-      labels:
-        {{- $labels | nindent 8 }}
-      annotations:
-        checksum/config: {{ printf "%s%s" .config (toYaml .values.config) | sha256sum }}
-        {{- with $agents.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- $annotations := merge (dict) (.values.podAnnotations | default dict) ($agents.podAnnotations | default dict) }}
+      {{- $pod := dict "podLabels" .values.podLabels "podAnnotations" $annotations }}
+      {{- include "netguard.podMetadata" (dict "root" .root "component" .role "values" $pod "config" (print .config (toYaml .values.config))) | nindent 6 }}
     spec:
       serviceAccountName: {{ $name }}
       {{- include "netguard.nodePod" .root | nindent 6 }}
+      {{- include "netguard.nodes" (dict "root" .root "affinity" .values.affinity) | nindent 6 }}
       initContainers:
         - name: enroll
           image: {{ include "netguard.image" .root }}
@@ -87,6 +84,7 @@ spec:
                   fieldPath: status.hostIP
             - name: NETGUARD_{{ upper .role }}_METRICS
               value: {{ printf "%s:%v" $agents.metricsAddress .values.metricsPort | quote }}
+            {{- include "netguard.extra" (list .values.env 12) }}
           ports:
             - name: metrics
               containerPort: {{ .values.metricsPort }}
@@ -140,6 +138,7 @@ spec:
               mountPath: /etc/netguard/tls
               readOnly: true
             {{- end }}
+            {{- include "netguard.extra" (list .values.extraVolumeMounts 12) }}
       volumes:
         {{- with .tlsSecret }}
         - name: tls
@@ -181,4 +180,5 @@ spec:
             path: /sys/fs/cgroup
         {{- end }}
         {{- include "netguard.credentials" .root | nindent 8 }}
+        {{- include "netguard.extra" (list .values.extraVolumes 8) }}
 {{- end }}

@@ -8,12 +8,6 @@ priorityClassName: {{ .Values.agents.priorityClassName }}
 hostNetwork: true
 dnsPolicy: ClusterFirstWithHostNet
 terminationGracePeriodSeconds: 15
-nodeSelector:
-  {{- include "netguard.nodeSelector" .Values.agents.nodeSelector | nindent 2 }}
-{{- with .Values.agents.tolerations }}
-tolerations:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
 securityContext:
   # Only root can use an added capability. All others are dropped.
   runAsUser: 0
@@ -23,6 +17,12 @@ securityContext:
   seLinuxOptions:
     type: {{ . }}
   {{- end }}
+{{- end }}
+
+{{/* The nodes of such a pod. Parameters: root, affinity. */}}
+{{- define "netguard.nodes" -}}
+{{- $values := set (pick .root.Values.agents "nodeSelector" "tolerations") "affinity" .affinity }}
+{{- include "netguard.scheduling" (dict "root" .root "component" "agents" "values" $values) }}
 {{- end }}
 
 {{/* A container that has only these capabilities. */}}

@@ -62,6 +62,9 @@ spec:
     spec:
       serviceAccountName: {{ $name }}
       {{- include "netguard.nodePod" . | nindent 6 }}
+      {{- /* The nodes with rules are those of the responders. On others, such as virtual ones, it may never start. */}}
+      {{- $affinity := (get .Values (last $roles)).affinity | default dict }}
+      {{- include "netguard.nodes" (dict "root" . "affinity" (pick $affinity "nodeAffinity")) | nindent 6 }}
       initContainers:
         {{- if .Values.responder.enabled }}
         - name: rules

@@ -19,12 +19,18 @@ management:
 {{- with .Values.responder.forwardAuth }}
 forward_auth:
   listen: "{{ $.Values.coordinator.listenAddress }}:{{ .port }}"
-  trusted_proxies: {{ .trustedProxies | default "" | required "responder.forwardAuth.trustedProxies: name the networks of the pods that query it" | toJson }}
+  {{- /* Traefik queries through an entry point of its own, and so names its loopback address. */}}
+  trusted_proxies: {{ concat (list "127.0.0.0/8" "::1") (.trustedProxies | default list) | toJson }}
+  queries_from: {{ .queriesFrom | default list | toJson }}
   challenge: {{ .challenge | ternary "on" "off" | quote }}
   {{- if .nginxChecked }}
   nginx_config: "off"
   {{- end }}
+  {{- if .tlsSecret }}
   tls: {certificate: /etc/netguard/tls/tls.crt, key: /etc/netguard/tls/tls.key}
+  {{- else }}
+  tls: {certificate: /var/lib/netguard/responder/identity/cert.pem, key: /var/lib/netguard/responder/identity/key.pem}
+  {{- end }}
 {{- end }}
 {{- end }}
 {{ include "netguard.telemetry" . }}
@@ -34,7 +40,7 @@ forward_auth:
 {{- $responder := dict "root" . "role" "responder" "values" .Values.responder "capabilities" "NET_ADMIN, BPF" }}
 {{- $forwardAuth := .Values.responder.forwardAuth }}
 {{- if $forwardAuth.enabled }}
-{{- $_ := set $responder "tlsSecret" (required "responder.forwardAuth.tlsSecret: name a TLS Secret" $forwardAuth.tlsSecret) }}
+{{- $_ := set $responder "tlsSecret" $forwardAuth.tlsSecret }}
 {{- end }}
 {{- include "netguard.agent" (set $responder "config" (include "netguard.responderConfig" .)) }}
 {{- if $forwardAuth.enabled }}
@@ -55,5 +61,10 @@ spec:
   ports:
     - name: https
       port: {{ $forwardAuth.port }}
+    # The same listener. Istio speaks HTTP/2 only to a port that declares it.
+    - name: grpc
+      appProtocol: grpc
+      port: 50051
+      targetPort: {{ $forwardAuth.port }}
 {{- end }}
 {{- end }}

@@ -60,13 +60,7 @@ spec:
       {{- $selector | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- $labels | nindent 8 }}
-      annotations:
-        checksum/config: {{ $config | sha256sum }}
-        {{- with .Values.console.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- include "netguard.podMetadata" (dict "root" . "component" "console" "values" .Values.console "config" $config) | nindent 6 }}
     spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: false
@@ -75,21 +69,7 @@ spec:
       {{- end }}
       terminationGracePeriodSeconds: 30
       {{- include "netguard.restrictedPod" . | nindent 6 }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    {{- $selector | nindent 20 }}
-      nodeSelector:
-        {{- include "netguard.nodeSelector" .Values.console.nodeSelector | nindent 8 }}
-      {{- with .Values.console.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "netguard.scheduling" (dict "root" . "component" "console" "values" .Values.console "antiAffinity" "soft") | nindent 6 }}
       containers:
         - name: console
           image: {{ include "netguard.image" . }}
@@ -100,6 +80,10 @@ spec:
             - run
             - --config=/etc/netguard/console.yaml
             {{- include "netguard.credentialOptions" . | nindent 12 }}
+          {{- with .Values.console.env }}
+          env:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - name: console
               containerPort: 7445
@@ -143,6 +127,7 @@ spec:
               mountPath: /etc/netguard/secrets
               readOnly: true
             {{- end }}
+            {{- include "netguard.extra" (list .Values.console.extraVolumeMounts 12) }}
       volumes:
         # The key is deleted with the pod. The next pod enrols again.
         - name: data
@@ -165,6 +150,7 @@ spec:
             defaultMode: 0440
         {{- end }}
         {{- include "netguard.credentials" . | nindent 8 }}
+        {{- include "netguard.extra" (list .Values.console.extraVolumes 8) }}
 ---
 {{ include "netguard.disruptionBudget" (dict "root" . "component" "console" "name" $name) }}
 {{- end }}

@@ -25,6 +25,14 @@ kubernetes:
   publish_in: [{{ .Values.agents.namespace }}]
   {{- end }}
   server: {{ include "netguard.server" . }}
+  {{- with (.Values.coordinator.external).address }}
+  external: {{ quote . }}
+  {{- end }}
+  {{- with .Values.responder.forwardAuth }}
+  {{- if and $.Values.responder.enabled .enabled (not .tlsSecret) }}
+  forward_auth: {{ $name }}-forward-auth.{{ $.Values.agents.namespace }}.svc:{{ .port }}
+  {{- end }}
+  {{- end }}
   accounts:
     {{ .Release.Namespace }}/{{ $name }}: coordinator
     {{ .Release.Namespace }}/{{ $name }}-settings: admin:owner

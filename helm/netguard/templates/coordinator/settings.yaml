@@ -3,9 +3,24 @@
 {{- if and .Values.policy.mode $fleet.file }}
 {{- fail "policy.mode and fleet.file are both set: put the mode into the policy of that file" }}
 {{- end }}
-{{- if or .Values.policy.mode $fleet.file }}
+{{- $file := $fleet.file }}
+{{- /* Helm removes a value that is set to null only if the chart has a default for it. */}}
+{{- $policy := dict }}
+{{- range $field, $value := .Values.policy }}
+{{- if not (kindIs "invalid" $value) }}
+{{- $_ := set $policy $field $value }}
+{{- end }}
+{{- end }}
+{{- if omit $policy "mode" }}
+{{- if $fleet.file }}
+{{- fail "policy and fleet.file are both set: put the policy into that file" }}
+{{- end }}
+{{- $_ := required "the values under policy replace the whole policy: also set policy.mode" .Values.policy.mode }}
+{{- $file = toYaml (dict "policy" $policy) }}
+{{- end }}
+{{- if or .Values.policy.mode $file }}
 {{- $labels := include "netguard.labels" (dict "root" . "component" "settings") }}
-{{- with $fleet.file }}
+{{- with $file }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -45,7 +60,7 @@ spec:
     spec:
       {{- $settings := dict "root" . "account" "settings" "role" "admin:owner" "restartPolicy" "OnFailure" }}
       {{- $args := list "policy" "apply" (printf "--mode=%s" .Values.policy.mode) }}
-      {{- if $fleet.file }}
+      {{- if $file }}
       {{- $args = compact (list "config" "apply" "/fleet/fleet.yaml" (and $fleet.prune "--prune")) }}
       {{- $secret := and $fleet.secret (dict "secret" (dict "name" $fleet.secret)) }}
       {{- $_ := set $settings "fleet" (compact (list (dict "configMap" (dict "name" (print $name "-fleet"))) $secret)) }}

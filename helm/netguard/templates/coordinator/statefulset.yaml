@@ -23,14 +23,7 @@ spec:
       {{- $selector | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "netguard.labels" (dict "root" . "component" "coordinator") | nindent 8 }}
-      annotations:
-        # A changed configuration restarts the coordinators one after the other.
-        checksum/config: {{ include (print $.Template.BasePath "/coordinator/config.yaml") . | sha256sum }}
-        {{- with .Values.coordinator.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- include "netguard.podMetadata" (dict "root" . "component" "coordinator" "values" .Values.coordinator "config" (include (print $.Template.BasePath "/coordinator/config.yaml") .)) | nindent 6 }}
     spec:
       serviceAccountName: {{ $name }}
       {{- with include "netguard.pull" . }}
@@ -42,23 +35,6 @@ spec:
       {{- include "netguard.restrictedPod" . | nindent 6 }}
         # With Always, every start would make the private keys readable for the group.
         fsGroupChangePolicy: OnRootMismatch
-      affinity:
-        podAntiAffinity:
-          {{- if eq .Values.coordinator.antiAffinity "hard" }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  {{- $selector | nindent 18 }}
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    {{- $selector | nindent 20 }}
-          {{- end }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -66,12 +42,7 @@ spec:
           labelSelector:
             matchLabels:
               {{- $selector | nindent 14 }}
-      nodeSelector:
-        {{- include "netguard.nodeSelector" .Values.coordinator.nodeSelector | nindent 8 }}
-      {{- with .Values.coordinator.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "netguard.scheduling" (dict "root" . "component" "coordinator" "values" .Values.coordinator "antiAffinity" .Values.coordinator.antiAffinity) | nindent 6 }}
       containers:
         - name: coordinator
           image: {{ include "netguard.image" . }}
@@ -90,6 +61,7 @@ spec:
             # This is for `kubectl exec … netguard-admin`.
             - name: NETGUARD_IDENTITY
               value: /var/lib/netguard/coordinator/owner
+            {{- include "netguard.extra" (list .Values.coordinator.env 12) }}
           ports:
             - name: agents
               containerPort: 7443
@@ -158,6 +130,7 @@ spec:
               mountPath: /var/lib/geoip
               readOnly: true
             {{- end }}
+            {{- include "netguard.extra" (list .Values.coordinator.extraVolumeMounts 12) }}
       volumes:
         - name: config
           configMap:
@@ -192,6 +165,7 @@ spec:
         - name: geoip
           {{- toYaml . | nindent 10 }}
         {{- end }}
+        {{- include "netguard.extra" (list .Values.coordinator.extraVolumes 8) }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -58,10 +58,7 @@ spec:
       {{- $selector | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- $labels | nindent 8 }}
-      annotations:
-        checksum/config: {{ $config | sha256sum }}
+      {{- include "netguard.podMetadata" (dict "root" . "component" "decoy" "values" .Values.decoy "config" $config) | nindent 6 }}
     spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: false
@@ -75,12 +72,7 @@ spec:
         sysctls:
           - name: net.ipv4.ip_unprivileged_port_start
             value: "0"
-      nodeSelector:
-        {{- include "netguard.nodeSelector" .Values.decoy.nodeSelector | nindent 8 }}
-      {{- with .Values.decoy.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "netguard.scheduling" (dict "root" . "component" "decoy" "values" .Values.decoy) | nindent 6 }}
       containers:
         - name: decoy
           image: {{ include "netguard.image" . }}
@@ -94,6 +86,7 @@ spec:
           env:
             - name: NETGUARD_DECOY_METRICS
               value: {{ printf "%s:9447" .Values.coordinator.listenAddress | quote }}
+            {{- include "netguard.extra" (list .Values.decoy.env 12) }}
           ports:
             {{- range include "netguard.decoyPorts" . | fromJsonArray }}
             - name: tcp-{{ . }}
@@ -124,6 +117,7 @@ spec:
               subPath: decoy.yaml
               readOnly: true
             {{- include "netguard.credentialMounts" . | nindent 12 }}
+            {{- include "netguard.extra" (list .Values.decoy.extraVolumeMounts 12) }}
       volumes:
         {{- if not .Values.decoy.storage }}
         - name: data
@@ -133,6 +127,7 @@ spec:
           configMap:
             name: {{ $name }}
         {{- include "netguard.credentials" . | nindent 8 }}
+        {{- include "netguard.extra" (list .Values.decoy.extraVolumes 8) }}
   {{- with .Values.decoy.storage }}
   volumeClaimTemplates:
     - metadata:

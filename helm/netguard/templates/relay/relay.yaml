@@ -64,13 +64,7 @@ spec:
       {{- $selector | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- $labels | nindent 8 }}
-      annotations:
-        checksum/config: {{ $config | sha256sum }}
-        {{- with .Values.relay.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- include "netguard.podMetadata" (dict "root" . "component" "relay" "values" .Values.relay "config" $config) | nindent 6 }}
     spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: false
@@ -79,21 +73,7 @@ spec:
       {{- end }}
       terminationGracePeriodSeconds: 30
       {{- include "netguard.restrictedPod" . | nindent 6 }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    {{- $selector | nindent 20 }}
-      nodeSelector:
-        {{- include "netguard.nodeSelector" .Values.relay.nodeSelector | nindent 8 }}
-      {{- with .Values.relay.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "netguard.scheduling" (dict "root" . "component" "relay" "values" .Values.relay "antiAffinity" "soft") | nindent 6 }}
       containers:
         - name: relay
           image: {{ include "netguard.image" . }}
@@ -107,6 +87,7 @@ spec:
           env:
             - name: NETGUARD_RELAY_METRICS
               value: {{ printf "%s:9449" .Values.coordinator.listenAddress | quote }}
+            {{- include "netguard.extra" (list .Values.relay.env 12) }}
           ports:
             - name: metrics
               containerPort: 9449
@@ -141,6 +122,7 @@ spec:
               mountPath: /etc/netguard/secrets
               readOnly: true
             {{- end }}
+            {{- include "netguard.extra" (list .Values.relay.extraVolumeMounts 12) }}
       volumes:
         # The key is deleted with the pod. The next pod enrols again.
         - name: data
@@ -159,6 +141,7 @@ spec:
             defaultMode: 0440
         {{- end }}
         {{- include "netguard.credentials" . | nindent 8 }}
+        {{- include "netguard.extra" (list .Values.relay.extraVolumes 8) }}
 ---
 {{ include "netguard.disruptionBudget" (dict "root" . "component" "relay" "name" $name) }}
 {{- end }}
