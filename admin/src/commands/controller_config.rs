@@ -37,7 +37,7 @@ pub(super) async fn print(
     let access = super::access::fetch(cluster).await?;
     let service = ForwardAuthService::parse(&access.forward_auth_service);
     let installation = Installation {
-        service: service.ok_or_else(|| Failure::usage(NO_SERVICE))?,
+        service: service.ok_or_else(|| Failure::Refused(NO_SERVICE.to_owned()))?,
         ca_config_map: &access.ca_config_map,
         namespace: args.namespace.as_deref().unwrap_or(controller.usual_namespace()),
         gateway: args.gateway.as_deref(),
