@@ -155,6 +155,7 @@ pub(super) fn explanation() -> Explanation {
         techniques: texts(["T1046"]),
         because: "the policy's mode is `enforce`".into(),
         changed_at: Some(at(3)),
+        trace_url: String::new(),
     };
     Explanation {
         decisions: vec![explained],
@@ -419,7 +420,7 @@ pub(super) fn contents() -> ListContentsResponse {
     };
     let sensors = vec![
         SensorContent { sensor: "web-1".into(), used: Some(used), reads_content: true },
-        SensorContent { sensor: "web-2".into(), used: None, reads_content: false },
+        SensorContent { sensor: "web-2".into(), used: None, reads_content: true },
     ];
     let active = ContentVersion {
         version: 1,

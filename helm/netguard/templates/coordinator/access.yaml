@@ -9,7 +9,7 @@ metadata:
   labels:
     {{- $labels | nindent 4 }}
 ---
-# In the whole cluster, coordinators only check the tokens of pods, and notice that nodes were deleted.
+# In the whole cluster, coordinators check the tokens of pods, and keep a map of addresses and names.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -21,8 +21,11 @@ rules:
     resources: [tokenreviews]
     verbs: [create]
   - apiGroups: [""]
-    resources: [nodes]
-    verbs: [list]
+    resources: [namespaces, nodes, pods, services]
+    verbs: [list, watch]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

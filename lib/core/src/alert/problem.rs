@@ -243,6 +243,11 @@ impl Problem {
             remedy: "check its disk, and its log for the reason",
         },
         Self {
+            kind: "kubernetes.unreachable",
+            meaning: "a coordinator cannot read from the Kubernetes API server, so it knows no new pod or Service",
+            remedy: "check the API server and the coordinators' ClusterRole; protection goes on with the last map of the cluster",
+        },
+        Self {
             kind: HOST_LEFT,
             meaning: "a host has removed itself from the fleet, so it is no longer watched or protected",
             remedy: "if no admin ran `netguard leave` there, an intruder has root on it; otherwise resolve this alert",
