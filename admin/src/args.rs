@@ -21,8 +21,8 @@ mod people;
 mod rules;
 mod suspects;
 
-pub use access::ProxyConfigArgs;
 pub(crate) use access::{AccessCommand, NginxForm};
+pub use access::{ProxyConfigArgs, ProxyKind};
 pub(crate) use alerts::{AlertCommand, SilenceArgs};
 pub(crate) use audit::AuditCommand;
 pub(crate) use authorities::AuthorityCommand;
@@ -49,11 +49,11 @@ use crate::{
     lists::{ListFormat, parse_ttl},
     moment::parse_seconds,
     output::Format,
-    trace_url::TraceUrl,
 };
 use clap::{Args, Parser, Subcommand};
 use help::Arranged as _;
 pub use help::{EVERYDAY_COMMANDS, with_groups};
+use netguard_client::trace_url::TraceUrl;
 use netguard_core::decision::Ports;
 use std::path::PathBuf;
 
@@ -342,7 +342,9 @@ pub enum Command {
         command: Option<AccessCommand>,
     },
     /// Connect a web server or reverse proxy to NetGuard, or print the lines that do
-    #[command(after_help = "Example:\n  netguard proxy-config nginx")]
+    #[command(
+        after_help = "Examples:\n  netguard proxy-config nginx\n  netguard proxy-config traefik --kubernetes"
+    )]
     ProxyConfig(ProxyConfigArgs),
     /// List your own hosts that may be compromised, and their outgoing activity to review
     #[command(after_help = "Examples:\n  netguard suspects\n  netguard suspects --host web-2")]
@@ -455,7 +457,7 @@ pub enum Command {
         /// Address or prefix, a service such as tcp/10.0.0.1:80, account:NAME, host:NAME, or the id of a decision
         #[arg(value_name = "SUBJECT")]
         subject: String,
-        /// URL of a trace in your tracing system, such as http://jaeger:16686/trace/{trace_id}: adds a link to each decision
+        /// URL of a trace in your tracing system, such as http://jaeger:16686/trace/{trace_id}, instead of the coordinators' `telemetry.trace_url`
         #[arg(long, env = "NETGUARD_TRACE_URL", value_name = "URL")]
         trace_url: Option<TraceUrl>,
         /// List every host, also if there are more than 100. JSON and YAML always do

@@ -11,9 +11,8 @@ mod login;
 mod moment;
 mod output;
 mod target;
-mod trace_url;
 
-pub use args::{Cli, EVERYDAY_COMMANDS, ProxyConfigArgs, with_groups};
+pub use args::{Cli, EVERYDAY_COMMANDS, ProxyConfigArgs, ProxyKind, with_groups};
 pub use commands::services::describe_services;
 pub use netguard_client::failure::{Failure, failure_from_status as refused_by};
 pub use output::{table, terminal::fit_tables};

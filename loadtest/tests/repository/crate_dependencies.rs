@@ -52,7 +52,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ),
     ("netguard-proto", &["netguard-core"]),
     ("netguard-client", &["netguard-core", "netguard-proto"]),
-    ("netguard-daemon", &["netguard-core", "netguard-client"]),
+    ("netguard-daemon", &["netguard-http", "netguard-core", "netguard-client"]),
     ("netguard-evidence", &["netguard-core", "netguard-proto", "netguard-client", "netguard-daemon"]),
     (
         "netguard-sensor",
@@ -180,6 +180,7 @@ const CORE_DEPENDENCIES: &[&str] = &[
     "netguard-core",
     "netguard-suffixes",
     "netguard-suspects",
+    "percent-encoding",
     "postcard",
     "prefetch-index",
     "rpds",

@@ -1,7 +1,7 @@
 //! The thread that owns the judge.
 
 use super::{
-    JudgeCommand, JudgeQuery, contact_limit::ContactLimit, evidence_task::EvidenceTask,
+    JudgeCommand, JudgeQuery, attacked_pods, contact_limit::ContactLimit, evidence_task::EvidenceTask,
     fair_queue::FairQueue, lifted, proposals::ProposalQueue, single_sensor_limit::SingleSensorLimit,
 };
 use crate::{
@@ -15,7 +15,7 @@ use netguard_core::{
     decision::Proof, evidence::EvidenceRecord, kind::Kind, net::Prefix, rules::RuleSet, time::Timestamp,
     trace::TraceParent,
 };
-use netguard_daemon::telemetry::{self, LateSpan};
+use netguard_daemon::telemetry::{self, LateSpan, SpanKind};
 use netguard_intel::Sets;
 use netguard_judge::{self as judge, Arrival, BatchId, Judge, Proposal};
 use netguard_kubernetes::ClusterMap;
@@ -343,10 +343,14 @@ impl JudgeThread {
             (self.sensor_count.recent_maximum() + usize::from(proposal.proof == Proof::Decoy), judges);
         let over_limit = self.single_sensor_limit.check(&proposal, ledger.policy(), fleet, now());
         proposal.simulated_because = proposal.simulated_because.or(over_limit);
+        let attacked = attacked_pods::find(&proposal, &self.cluster_map.borrow());
+        attacked_pods::name_in_proposal(&attacked, &mut proposal, ledger.version());
+        attacked_pods::name_in_span(&attacked, span);
         proposal.trace = TraceParent::parse(&span.traceparent());
         let batches = std::mem::take(&mut proposal.batches);
         if let Err(proposal) = self.proposals.submit(proposal) {
             self.metrics.count_dropped("judging", "proposals_full", 1);
+            span.set_error("a proposal was dropped, because too many wait for the ledger");
             self.judge.allow_repeated_proposal(&proposal.target, proposal.verb);
         }
         for batch in &batches {
@@ -385,7 +389,7 @@ impl JudgeThread {
 }
 
 fn span_of(sub_batch: &SubBatch, began: SystemTime) -> LateSpan {
-    let mut span = LateSpan::child(JUDGE_SPAN, began, sub_batch.trace.as_str());
+    let mut span = LateSpan::child_of_kind(JUDGE_SPAN, SpanKind::Consumer, began, sub_batch.trace.as_str());
     span.set("sensor", sub_batch.sensor.clone());
     span.set("sequence", i64::try_from(sub_batch.sequence).unwrap_or(i64::MAX));
     span.set("records", i64::try_from(sub_batch.records.len()).unwrap_or(i64::MAX));
