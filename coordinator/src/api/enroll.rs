@@ -8,6 +8,7 @@
 //! * Every token that is not valid gets the same answer, whatever the reason.
 
 mod error;
+mod logins;
 mod naming;
 mod rate;
 mod refusal_log;
@@ -40,6 +41,7 @@ use netguard_daemon::{
     identity::{JoinToken, peer_identity_from_pem},
     server::PeerInfo,
 };
+use netguard_kubernetes::login::{Secret, Signer, is_kubernetes_user};
 use netguard_ledger::{
     Actor, Applicant, Applied, Command, EnrolmentRefusal, IdentityCommand, Join, Outcome, Refusal, RequestId,
     Token, TokenId, TokenState,
@@ -75,6 +77,7 @@ pub struct EnrolmentService {
     limit: EnrolmentLimits,
     notices: RotationNotices,
     reviewer: Option<Reviewer>,
+    signer: Option<Signer>,
     departures: Option<Departures>,
     agents: Option<Agents>,
     refusals: Refusals,
@@ -105,6 +108,7 @@ impl EnrolmentService {
             limit: EnrolmentLimits::new(Instant::now()),
             notices: RotationNotices::until(stop),
             reviewer: None,
+            signer: None,
             departures: None,
             agents: None,
             refusals,
@@ -112,10 +116,11 @@ impl EnrolmentService {
         }
     }
 
-    /// Also accepts the tokens of Kubernetes service accounts, which `reviewer` checks.
+    /// Also accepts the tokens of Kubernetes service accounts, which `reviewer` checks, and the logins of Kubernetes
+    /// users, which `signer` checks.
     #[must_use]
-    pub fn with_reviewer(self, reviewer: Option<Reviewer>) -> Self {
-        Self { reviewer, ..self }
+    pub fn with_kubernetes(self, reviewer: Reviewer, signer: Signer) -> Self {
+        Self { reviewer: Some(reviewer), signer: Some(signer), ..self }
     }
 
     /// Also lets ephemeral agents leave.
@@ -325,12 +330,28 @@ impl EnrolmentService {
                 (set.current.agents.issue_agents_server(identity, &accepted.key, now)?, Some(bundle))
             }
             _ => {
-                let lifetime = self.ring.lifetime(identity.role);
                 let generation = self.consensus.ledger().generation(&identity.id);
-                (signing.agents.issue_client_for(identity, &accepted.key, now, lifetime, generation)?, None)
+                (self.issue_client(&signing, identity, &accepted.key, generation)?, None)
             }
         };
         Ok(EnrollResponse { coordinator, ..self.response(identity, issued.pem, issued.not_after) })
+    }
+
+    /// Signs the certificate of an agent or admin, with the name of the Service for which its role answers.
+    fn issue_client(
+        &self,
+        signing: &Authorities,
+        identity: &SpiffeId,
+        key: &SubjectPublicKeyInfo,
+        generation: u64,
+    ) -> Result<Issued, AuthorityError> {
+        let (now, lifetime) = (OffsetDateTime::from(clock::now()), self.ring.lifetime(identity.role));
+        match self.ring.services().name_of(identity.role) {
+            Some(service) => {
+                signing.agents.issue_serving_client(identity, key, now, lifetime, generation, service)
+            }
+            None => signing.agents.issue_client_for(identity, key, now, lifetime, generation),
+        }
     }
 
     /// Signs the next certificate of an agent or admin, and records it. The registry decides: an identity that was revoked meanwhile gets
@@ -342,8 +363,7 @@ impl EnrolmentService {
         key: &SubjectPublicKeyInfo,
         presented: CertificateDetails,
     ) -> Result<Issued, Status> {
-        let (now, lifetime) = (OffsetDateTime::from(clock::now()), self.ring.lifetime(identity.role));
-        let issued = signing.agents.issue_client_for(identity, key, now, lifetime, presented.generation);
+        let issued = self.issue_client(signing, identity, key, presented.generation);
         let issued = issued.map_err(|error| EnrolmentError::from(error).status())?;
         let expires_at = timestamp(issued.not_after);
         let issued_command =
@@ -356,6 +376,21 @@ impl EnrolmentService {
         let applied = self.propose(Actor::Identity(identity.clone()), command).await;
         applied.map_err(|error| propose_status(&error))?.outcome.map_err(|refusal| status_of(&refusal))?;
         Ok(issued)
+    }
+
+    /// Records the certificate of an admin that replaces no other one.
+    async fn record_first_certificate(
+        &self,
+        identity: &SpiffeId,
+        response: &EnrollResponse,
+    ) -> Result<(), EnrolmentError> {
+        if let Some(command) =
+            self.issued_command(identity, &response.certificate, response.not_after, None)?
+        {
+            let actor = Actor::Leader(self.node.node_id);
+            self.propose(actor, command).await?.outcome.map_err(EnrolmentError::Refused)?;
+        }
+        Ok(())
     }
 
     /// Returns the command that records a new certificate of an admin. `renewed` is the digest of the certificate that it replaces, if
@@ -424,15 +459,14 @@ impl EnrollService for EnrolmentService {
             if !self.limit.allow(remote.ip(), Instant::now()) {
                 return Err(EnrolmentError::Limit);
             }
+            if let (Some(signer), Some(secret)) = (&self.signer, Secret::from_token(&request.get_ref().token))
+            {
+                return self.log_in(signer, &secret, &request.get_ref().csr).await;
+            }
             let accepted = self.check_request(request.get_ref()).await?;
             let (identity, node_id) = self.register(&accepted).await?;
             let response = self.issue_certificates(&accepted, &identity, node_id)?;
-            if let Some(command) =
-                self.issued_command(&identity, &response.certificate, response.not_after, None)?
-            {
-                let actor = Actor::Leader(self.node.node_id);
-                self.propose(actor, command).await?.outcome.map_err(EnrolmentError::Refused)?;
-            }
+            self.record_first_certificate(&identity, &response).await?;
             Ok((identity, response))
         };
         match done.await {
@@ -484,15 +518,18 @@ impl EnrollService for EnrolmentService {
         &self,
         request: Request<v1::AwaitRotationRequest>,
     ) -> Result<Response<v1::AwaitRotationResponse>, Status> {
-        let (role, CertificateDetails { issuer, is_renamed, .. }) =
+        let (role, CertificateDetails { issuer, is_renamed, is_server, .. }) =
             Caller::of(&request).map(|caller| (caller.spiffe.role, caller.certificate))?;
         // The headers are freed before the long wait.
         let (_, _, known) = request.into_parts();
         self.check_not_isolated()?;
         let fleet = self.fleet_agents(role);
         let is_outdated = known.fleet_agents.is_some_and(|agents| agents.abs_diff(fleet) > fleet / 4);
-        let renew =
-            is_renamed || !is_outdated && self.notices.wait(&self.ring, issuer, known.trusts_two).await?;
+        // In an upgrade, a responder may have enrolled at a coordinator that did not know the Service yet.
+        let lacks_service = !is_server && self.ring.services().name_of(role).is_some();
+        let renew = is_renamed
+            || lacks_service
+            || !is_outdated && self.notices.wait(&self.ring, issuer, known.trusts_two).await?;
         Ok(Response::new(v1::AwaitRotationResponse { renew, fleet_agents: self.fleet_agents(role) }))
     }
 
@@ -549,6 +586,12 @@ impl EnrollService for EnrolmentService {
 
     async fn renew(&self, request: Request<RenewRequest>) -> Result<Response<EnrollResponse>, Status> {
         let caller = Caller::of(&request)?;
+        // Otherwise the user would keep a role whose binding was removed.
+        if self.signer.is_some() && caller.spiffe.role.is_admin() && is_kubernetes_user(&caller.spiffe.id) {
+            return Err(Status::permission_denied(
+                "the certificate of a Kubernetes user is not renewed with itself: run `netguard login`",
+            ));
+        }
         self.check_not_isolated()?;
         let key =
             public_key_of(&request.get_ref().csr).map_err(|error| EnrolmentError::from(error).status())?;
