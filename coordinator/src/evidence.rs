@@ -14,6 +14,7 @@ pub mod evidence_pipeline;
 pub mod flow_summaries;
 pub mod ingest;
 pub mod judge_worker;
+mod pod_blocks;
 pub(crate) mod policy_preview;
 pub(crate) mod preview_threads;
 pub mod routing;

@@ -11,6 +11,7 @@ use crate::{
     host_kernel,
     learning::{LearningMetrics, LearningTask, max_initiators},
     logs::{KeptLines, LogMetrics, LogReading, LogsConfig, Surroundings, Witness},
+    pods::{PodTraffic, PodWatch},
     records::{RecordOutputs, RecordType, RecordWriter, RecordsMetrics},
     standing::{self, BlockedSources},
 };
@@ -140,6 +141,7 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
         let (messages, received_messages) = mpsc::channel(MAX_WAITING_MESSAGES);
         let (requested_packets, packet_requests) = mpsc::channel(MAX_WAITING_MESSAGES);
         let link = SensorLink {
+            is_node: watch::Sender::default(),
             standing: watch::Sender::default(),
             learning: watch::Sender::default(),
             paused_until: watch::Sender::default(),
@@ -171,6 +173,7 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
             witness.as_ref().map(|it| it.logins.clone()),
             kept.clone(),
         );
+        let pods = Arc::<PodTraffic>::default();
         let (capture, options) = start_capture(
             &config,
             (coordinators, pause.clone()),
@@ -178,10 +181,19 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
             writer.as_ref(),
             &updates,
             &capture_metrics,
-            (witness.clone(), blocked),
+            (witness.clone(), blocked, pods.clone()),
         )
         .await?;
         drain.spawn_until_drain(capture.follow(pause.clone()));
+        let pod_watch = PodWatch {
+            traffic: pods,
+            sockets: config.prepared.sockets.clone(),
+            root: "/".into(),
+            watched: capture.watched(),
+            updates: updates.clone(),
+            dropped: dropped.clone(),
+        };
+        drain.spawn_until_drain(pod_watch.run(link.is_node.subscribe()));
         let saver = PacketSaver {
             is_allowed: config.save_packets == Switch::On,
             options: CaptureOptions { recording: None, ..options },
@@ -273,7 +285,7 @@ async fn start_capture(
     writer: Option<&RecordWriter>,
     updates: &mpsc::Sender<UplinkUpdate>,
     metrics: &CaptureMetrics,
-    (witness, blocked): (Option<Arc<Witness>>, BlockedSources),
+    (witness, blocked, pods): (Option<Arc<Witness>>, BlockedSources, Arc<PodTraffic>),
 ) -> anyhow::Result<(Capture, CaptureOptions)> {
     let recording = writer.map(|writer| RecordingOptions {
         queue: writer.queue(),
@@ -288,7 +300,7 @@ async fn start_capture(
         None => malformed_fragment_treatment().await,
     };
     settings.transactions = recording.is_some();
-    (settings.witness, settings.blocked) = (witness, blocked);
+    (settings.witness, settings.blocked, settings.pods) = (witness, blocked, pods);
     settings.flow_events = summaries || recording.as_ref().is_some_and(|recording| recording.flows);
     let opposite = SensorConfig {
         application: if config.application == Switch::On { Switch::Off } else { Switch::On },

@@ -21,7 +21,7 @@ pub use live::{
     FanoutGroup, Interface, LiveError, LiveOptions, LiveSource, PacketSockets, RingOptions, RingSource,
     SourceKind,
 };
-pub(crate) use live::{MAX_HANDOVER_DELAY, SynSocket};
+pub(crate) use live::{MAX_HANDOVER_DELAY, PodSocket, SynSocket};
 pub use metrics::CaptureMetrics;
 pub use options::{Alternative, CaptureOptions, RING_TOTAL, RecordingOptions};
 pub use pause::Pause;

@@ -18,6 +18,7 @@ pub mod learning;
 pub mod logs;
 pub mod payloads;
 pub mod pipeline;
+pub mod pods;
 mod prepared;
 pub mod privileges;
 pub mod read;

@@ -38,6 +38,7 @@ mod witness;
 use netguard_core::logs::services;
 
 pub use config::{LogFileConfig, LogTlsConfig, LogsConfig};
+pub(crate) use containers::PodNetworks;
 pub use containers::is_port_of_container;
 pub(crate) use coverage::owner::attribute;
 pub use coverage::{ListeningSocket, ServicesFile, TestTarget};

@@ -1,5 +1,6 @@
 //! `alerts`: lists and handles the problems that people are notified of.
 
+use netguard_core::pod::PodName;
 use super::change;
 use crate::{
     Failure,
@@ -82,6 +83,10 @@ impl View for AlertDetails {
         let remedy = Problem::of_kind(&alert.kind).map(|problem| ("what to do", problem.remedy.to_owned()));
         let remedy = remedy.or_else(|| {
             if let (Some(host), "compromised") = (&alert.host, alert.kind.as_str()) {
+                if let Some(PodName { namespace, name, .. }) = PodName::parse(host) {
+                    let command = format!("kubectl describe pod -n {namespace} {name}");
+                    return Some(("what to do", format!("`{command}` shows what this pod runs")));
+                }
                 return Some(("what to do", format!("`netguard suspects --host {host}` shows all signs")));
             }
             let host = alert.host.as_ref().filter(|_| alert.kind == "intel")?;

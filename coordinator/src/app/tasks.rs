@@ -83,6 +83,7 @@ impl Components<'_> {
         // Without a client, the service for enrolment has stopped the start already.
         let Ok(client) = kubernetes::client(kubernetes) else { return };
         let (map, agents) = (self.pipeline.cluster_map(), self.pipeline.agents());
+        self.pipeline.judge.pod_events.get_or_init(|| netguard_kubernetes::PodEvents::new(client.clone()));
         drain.spawn_until_drain(netguard_kubernetes::watch(client, self.pipeline.cluster_map.clone(), now));
         drain.spawn_until_drain(cluster_map::report_faults(
             map.clone(),

@@ -18,6 +18,7 @@ use crate::{
         flow_summaries::{FlowQuery, FlowQueryResult, FlowSummaries},
         ingest::SensorIngest,
         judge_worker::JudgeHandle,
+        pod_blocks,
         policy_preview::{self, PolicyPreview, PreviewRequest, Recording},
         preview_threads::PreviewError,
         routing::{Ownership, PeerLinks, Router, SensorCount},
@@ -164,6 +165,8 @@ impl EvidencePipeline {
             stop,
         };
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(update_sensor_count(pipeline.clone())));
+        let lifting = pod_blocks::lift_ended(pipeline.consensus.clone(), pipeline.cluster_map());
+        tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(lifting));
         let rollout_task = rollouts::drive_rollouts(pipeline.consensus.clone(), pipeline.agents.clone());
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(rollout_task));
         tokio::spawn(

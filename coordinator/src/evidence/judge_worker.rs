@@ -10,6 +10,7 @@ mod copies;
 mod evidence_task;
 mod fair_queue;
 mod lifted;
+mod pod_scans;
 mod proposals;
 mod single_sensor_limit;
 mod worker;
@@ -42,10 +43,11 @@ use netguard_judge::{
     self as judge, CopyPage, CopyRequest, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview,
     PreviewedDecision,
 };
-use netguard_kubernetes::ClusterMap;
+use netguard_kubernetes::{ClusterMap, PodEvents};
 use netguard_proto::{peer::ExplainSubjectResponse, v1};
+use pod_scans::PodScans;
 use proposals::ProposalQueue;
-use std::{sync::Arc, time::Duration};
+use std::{sync::{Arc, OnceLock}, time::Duration};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -118,6 +120,8 @@ pub struct JudgeHandle {
     /// The rules of all packs in force.
     rules: Arc<watch::Sender<RuleSet>>,
     feeds: FeedSets,
+    /// Writes the Events of pods that scan, once it is set.
+    pub(crate) pod_events: Arc<OnceLock<PodEvents>>,
 }
 
 fn statement(explanation: &Explanation) -> Option<v1::BalanceStatement> {
@@ -153,6 +157,7 @@ impl JudgeHandle {
             trace_feedback: trace_feedback.clone(),
             rules,
             feeds,
+            pod_events: Arc::default(),
         };
         let proposals = ProposalQueue::start(
             consensus.clone(),
@@ -162,12 +167,19 @@ impl JudgeHandle {
             handle.commands.downgrade(),
             stop.clone(),
         );
+        let pod_scans = PodScans::new(
+            consensus.clone(),
+            (cluster_map.clone(), handle.pod_events.clone()),
+            proposals.clone(),
+            metrics.clone(),
+            stop.clone(),
+        );
         let rules = handle.rules.subscribe();
         let worker = worker::JudgeThread::new(
             (consensus, sensor_count, rules),
             (handle.feeds.watch(), cluster_map),
             max_bytes,
-            proposals,
+            (proposals, pod_scans),
             events,
             trace_feedback,
             metrics,

@@ -15,6 +15,7 @@ use netguard_core::{
     kind::Kind,
     location::Location,
     net::Prefix,
+    pod::PodName,
     policy,
     rules::RuleSet,
     subject::{self, Subject},
@@ -139,6 +140,10 @@ impl ExplainTarget {
             (Self::Source(prefix), Subject::Source(host)) => prefix.contains(*host),
             (Self::Named(Subject::Host(name)), Subject::Source(_)) => {
                 detection.sensors.iter().any(|it| it == name.as_str())
+            }
+            // The subject of a pod is its name.
+            (Self::Source(prefix), Subject::Host(name)) => {
+                PodName::parse(name.as_str()).is_some() && detection.sources.iter().any(|it| prefix.contains(*it))
             }
             (Self::Named(subject), detected) => subject == detected,
             (Self::Source(prefix), Subject::Network(network)) => network.overlaps(prefix),
@@ -278,6 +283,7 @@ impl Service {
         let address = source.filter(Prefix::is_host).map(|it| it.address());
         let mut refused_by = Vec::new();
         if let Some(address) = address {
+            notes.splice(..0, self.describe_pod(address));
             let closes_websites = |ports: netguard_core::decision::Ports| ports.contains(443);
             let is_blocked =
                 live.iter().any(|it| !it.is_simulated() && it.target.ports().is_none_or(closes_websites));
@@ -324,6 +330,17 @@ impl Service {
             never_blocked,
             refused_by,
         }
+    }
+
+    /// Says which pod has an address.
+    fn describe_pod(&self, address: std::net::IpAddr) -> Option<String> {
+        let map = self.shared.pipeline.cluster_map().borrow().clone();
+        let pod = map.pod_at(address, netguard_cluster::wall_clock::now())?;
+        let workload = match pod.workload.kind.as_str() {
+            "Pod" => String::new(),
+            kind => format!(" of the {kind} {}", pod.workload.name),
+        };
+        Some(format!("{address} is the pod {}{workload}, on {}", pod.name, pod.node))
     }
 
     /// Returns the effect of each enforced decision on each host. All are requested at once, so that a coordinator

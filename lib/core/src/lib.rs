@@ -48,6 +48,7 @@ pub mod net;
 pub mod output;
 pub mod percent;
 pub mod plan;
+pub mod pod;
 pub mod policy;
 pub mod rate;
 pub mod request_id;

@@ -19,6 +19,7 @@ mod floods;
 mod host_window;
 mod icmp_tunnels;
 mod peer_day;
+mod pods;
 mod reports;
 mod rhythm;
 mod scans;
@@ -29,6 +30,7 @@ pub use answers::UdpClients;
 pub(crate) use answers::may_be_answer;
 pub use first_payload::FirstPayload;
 pub use peer_day::HostDay;
+pub use pods::{Passage, PodOwner, PodScan, PodScans};
 pub use signs::HostSign;
 
 use crate::{

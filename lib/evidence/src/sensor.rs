@@ -16,6 +16,8 @@ const MAX_PAUSE: Duration = Duration::from_secs(24 * 3_600);
 /// The channels between a sensor and its uplink. Instructions stay in force while no coordinator is connected.
 #[derive(Debug)]
 pub struct SensorLink {
+    /// Whether the host is a node of Kubernetes.
+    pub is_node: watch::Sender<bool>,
     pub standing: watch::Sender<v1::StandingInstruction>,
     pub settings: watch::Sender<v1::GroupSettings>,
     pub learning: watch::Sender<v1::LearningInstruction>,

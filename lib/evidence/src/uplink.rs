@@ -416,6 +416,11 @@ impl Uplink {
                     sensor.settings.send_replace(settings);
                 }
             }
+            Some(sensor_instruction::Of::IsNode(is_node)) => {
+                if let Some(sensor) = &self.sensor {
+                    sensor.is_node.send_replace(is_node);
+                }
+            }
             Some(sensor_instruction::Of::PausedFor(micros)) => {
                 if let Some(sensor) = &self.sensor {
                     sensor.pause_for(micros);

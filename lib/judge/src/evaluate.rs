@@ -19,6 +19,7 @@ use super::{
 use crate::reach;
 use netguard_core::{
     decision::{Behaviour, Ports, Proof, Score, SimulationCause, Target, Verb},
+    evidence::Fact,
     kind::{Kind, KindSet},
     policy::{Measure, Mode, Policy, Rule, RuleTraits},
     rules::RuleSet,
@@ -78,6 +79,7 @@ pub(super) fn evaluate(
     ));
     let standing = rulebook.users.standing(key, state, case.policy);
     let exemption = if measurements.is_empty() { None } else { rulebook.exemption_of(key, case) };
+    rulebook.remove_traffic_of_pods(&mut measurements, key, exemption);
     reach::narrow(&mut measurements, state, standing, exemption, case.policy);
     // A balance outlasts its block. Only the next failure leads to another one.
     measurements.retain(|it| {
@@ -134,7 +136,8 @@ pub(super) fn evaluate(
     let Some((alert, assessment)) = proposed else {
         let has_alert = rules.iter().any(|rule| rule.row.kind == Kind::MemberAttack)
             && !ignored_kinds.contains(Kind::MemberAttack);
-        let exemption = exemption.filter(|_| has_alert);
+        let is_proxy = case.record.counters.get(Fact::DeclaredProxy) > 0;
+        let exemption = exemption.filter(|it| has_alert && !(*it == Exemption::Pod && is_proxy));
         let detection = exemption.and_then(|it| report_spared(key, state, case, sensors, &measurements, it));
         let warning = warn(key, state, case, sensors, &measurements, &faded);
         let model = rulebook.supporters.of_model(key, rules, &ignored_kinds, now);

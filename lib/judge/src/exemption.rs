@@ -27,13 +27,14 @@ impl Exemption {
         let is_of_rule = matches!(measure, Measure::RuleMatches(_) | Measure::RuleValues(_));
         let is_scan = !is_of_rule && matches!(measure.family(), Family::Scan | Family::Discovery);
         match self {
+            Self::Pod if measure.subject_type() == SubjectType::Source => true,
             // These detections are about a host of ours by design, and are only reported unless they are enforced by name.
             _ if matches!(measure, Measure::FactCount(fact) if fact.is_outbound()) => false,
             // The other shields admit every client that completes a handshake.
             _ if measure.subject_type() != SubjectType::Source => {
                 matches!(measure, Measure::FactCount(Fact::ServiceSlowConnection | Fact::ServiceExchange))
             }
-            Self::TrustedProxy | Self::Host => true,
+            Self::TrustedProxy | Self::Host | Self::Pod => true,
             Self::DeclaredProxy | Self::Inside => !is_scan,
             Self::Gateway | Self::Published => is_at_website,
         }
@@ -50,6 +51,7 @@ impl Exemption {
     pub(super) const fn alert(self) -> Option<&'static str> {
         match self {
             Self::Host => Some("one of your hosts attacks, and is not blocked"),
+            Self::Pod => Some("a pod attacks or passes attacks on, and is not blocked"),
             Self::Inside => Some("an inside address attacks, and is not blocked since it may be a proxy"),
             Self::Gateway => {
                 Some("an address with many visitors attacks, and is not blocked since it may be a proxy")
@@ -64,6 +66,9 @@ impl Exemption {
         match self {
             Self::TrustedProxy => "is a trusted proxy, so no automatic decision hits it",
             Self::Host => "is one of your hosts, so no automatic decision hits it",
+            Self::Pod => {
+                "belongs to pods, so only its own scan leads to a decision, if its namespace has the label `netguard.io/enforce=true`"
+            }
             Self::DeclaredProxy => {
                 "is a proxy under `logs.proxies`, so only its own large scans lead to decisions, and nothing that it passes on"
             }
@@ -107,6 +112,9 @@ impl Rulebook {
         }
         if self.intermediaries.hosts.as_ref().is_some_and(|hosts| hosts.has_host_within(source)) {
             return Some(Exemption::Host);
+        }
+        if self.intermediaries.hosts.as_ref().is_some_and(|hosts| hosts.has_pod_within(source)) {
+            return Some(Exemption::Pod);
         }
         let applies = |(address, exemption): &(IpAddr, Exemption)| match exemption {
             Exemption::Inside | Exemption::Gateway if policy.blocks_inside(*address) => false,

@@ -1,5 +1,6 @@
 //! Remembers which addresses carry the traffic of others, and how the fleet knows that.
 
+use crate::node_failures::NodeFailures;
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
     net::{Prefix, is_public},
@@ -22,6 +23,8 @@ pub enum Exemption {
     TrustedProxy,
     /// A host of the fleet. A node carries the traffic of its pods, and the tunnels to other nodes.
     Host,
+    /// A pod, or an address that one may get. Another pod has it soon.
+    Pod,
     /// A host lists it under `logs.proxies`.
     DeclaredProxy,
     /// It is not public, and a host has served it, or it checks a port on a timer.
@@ -35,6 +38,20 @@ pub enum Exemption {
 /// The addresses of the fleet's hosts.
 pub trait FleetHosts: Debug + Send + Sync {
     fn has_host_within(&self, prefix: Prefix) -> bool;
+
+    /// Whether this is the address of a Kubernetes node whose sensor tells its own traffic from that of its pods.
+    fn is_watched_node(&self, _address: IpAddr) -> bool {
+        false
+    }
+
+    fn has_pod_within(&self, _prefix: Prefix) -> bool {
+        false
+    }
+
+    /// Returns since when an address can have belonged to its present pod.
+    fn pod_since(&self, _address: IpAddr) -> Option<Timestamp> {
+        None
+    }
 }
 
 /// What the fleet knows about the addresses that carry the traffic of others.
@@ -45,6 +62,7 @@ pub(super) struct Intermediaries {
     /// When a record last gave an address an exemption.
     reported: Arc<BTreeMap<(IpAddr, Exemption), Timestamp>>,
     swept_at: Timestamp,
+    pub(super) node_failures: NodeFailures,
 }
 
 impl Intermediaries {
@@ -73,6 +91,7 @@ impl Intermediaries {
     }
 
     pub(super) fn age(&mut self, now: Timestamp) {
+        self.node_failures.age(now);
         if now.since(self.swept_at) >= SWEEP_EVERY {
             self.swept_at = now;
             Arc::make_mut(&mut self.reported).retain(|_, at| now.since(*at) < REMEMBERED_FOR);

@@ -37,6 +37,8 @@ mod load;
 mod log_notes;
 mod many_sensors;
 mod measure;
+mod node_failures;
+mod pods;
 mod policy_preview;
 mod policy_scope;
 mod proposal;
@@ -231,6 +233,7 @@ impl Judge {
         let key = SubjectKey::of(&record.subject);
         if let SubjectKey::Source(source) = key {
             self.rulebook.intermediaries.add(source, record, arrival.now);
+            self.follow_cluster(source, record, arrival.now);
         }
         self.rulebook.users.add(&key, record, arrival.now);
         if standing::is_announcement(record) || self.lifts.outdates(&key, record) {
@@ -504,7 +507,7 @@ impl Judge {
             }
             // Its standing would say that it has had no success, or that it can be blocked.
             let standing = standing.filter(|it| match exemption {
-                Some(Exemption::Host) => false,
+                Some(Exemption::Host | Exemption::Pod) => false,
                 Some(Exemption::Inside) => *it > Standing::Stranger,
                 _ => true,
             });

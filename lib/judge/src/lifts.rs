@@ -12,6 +12,7 @@ use netguard_core::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
     time::Duration,
 };
 
@@ -86,6 +87,22 @@ impl Lifts {
 }
 
 impl Judge {
+    /// Forgets the evidence about an address that has had another owner since `at`, unless that was done.
+    pub(super) fn start_anew(&mut self, address: IpAddr, at: Timestamp) {
+        let key = SubjectKey::Source(address);
+        if self.lifts.latest(&key) >= Some(at) {
+            return;
+        }
+        self.lifts.insert(Target::Source(Prefix::host(address)), at);
+        self.lifts.age(Timestamp::default());
+        for scope in self.rulebook.scopes() {
+            if let Some(state) = self.subjects.get_mut(&(scope, key)) {
+                state.clear();
+                state.update_weight(&mut self.weight);
+            }
+        }
+    }
+
     /// Forgets the evidence and the proposals about targets whose decisions were lifted at these times, and about
     /// all sources within them. Looks at every subject, so lifts should be passed together.
     pub fn lift(&mut self, lifted: &[(Target, Timestamp)]) {

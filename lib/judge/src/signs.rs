@@ -92,6 +92,9 @@ impl Judge {
     /// Passes on the signs in a record, and that of its finding.
     pub(super) fn report_signs(&mut self, host: IpAddr, case: &RecordContext<'_>) {
         let record = case.record;
+        if record.counters.get(Fact::PodScan) > 0 {
+            return;
+        }
         for sign in &record.signs {
             // Only the record's own times are corrected for the sensor's clock.
             let first_at = case.at.saturating_sub(sign.last_at.since(sign.first_at));

@@ -29,6 +29,7 @@ mod logs;
 mod long_term;
 mod models;
 mod outbound;
+mod pods;
 mod properties;
 mod proposing;
 mod recon;

@@ -3,10 +3,12 @@
 //! Invariant: the map has only addresses, names and owners, and keeps them while the API server does not answer.
 
 pub mod login;
+mod events;
 mod map;
 pub mod request;
 mod watch;
 
+pub use events::PodEvents;
 pub use map::{
     ClusterMap, ENFORCE_LABEL, Endpoint, EndpointPort, EndpointSlice, Fault, Node, ObjectName, Pod, Service,
     ServicePorts, ServiceType, Workload,

@@ -31,6 +31,8 @@ pub struct ClusterMap {
     nodes: Table<Node>,
     /// The name of the node that sends from each address.
     node_addresses: RedBlackTreeMapSync<IpAddr, String>,
+    /// The pod networks of all nodes, by their first addresses.
+    pod_networks: RedBlackTreeMapSync<IpAddr, Prefix>,
     pods: Pods,
     services: Table<Service>,
     slices: Table<EndpointSlice>,
@@ -86,6 +88,24 @@ impl ClusterMap {
         self.pods.at(address, time)
     }
 
+    /// Whether a network has an address that a pod has, had a short while ago, or can get from its node.
+    #[must_use]
+    pub fn has_pod_within(&self, network: Prefix) -> bool {
+        let nearest = self.pod_networks.range(..=network.last_address()).next_back();
+        nearest.is_some_and(|(_, of_node)| of_node.overlaps(&network)) || self.pods.has_within(network)
+    }
+
+    /// Returns when a pod last got or lost an address.
+    #[must_use]
+    pub fn address_changed_at(&self, address: IpAddr) -> Option<Timestamp> {
+        self.pods.changed_at(address)
+    }
+
+    #[must_use]
+    pub fn has_node(&self, name: &str) -> bool {
+        self.nodes.contains_key(&ObjectName::new("", name))
+    }
+
     /// Whether a namespace has [`ENFORCE_LABEL`].
     #[must_use]
     pub fn is_enforced(&self, namespace: &str) -> bool {
@@ -113,6 +133,8 @@ impl ClusterMap {
         let addresses =
             self.nodes.values().flat_map(|node| node.sends_from().map(|it| (it, node.name.clone())));
         self.node_addresses = addresses.collect();
+        let networks = self.nodes.values().flat_map(|node| &node.pod_networks);
+        self.pod_networks = networks.map(|network| (network.address(), *network)).collect();
         true
     }
 

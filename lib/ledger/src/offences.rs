@@ -7,6 +7,7 @@
 use super::{Ledger, clock::ClockStep, decisions::EndReason};
 use netguard_core::{
     decision::{Decision, Verb},
+    kind::Kind,
     net::Prefix,
     time::Timestamp,
 };
@@ -116,7 +117,9 @@ impl Ledger {
         let counts = !decision.is_simulated()
             && self.is_judged(decision)
             && !decision.rests_on_contacts()
-            && !decision.rests_on_model();
+            && !decision.rests_on_model()
+            // This is the block of a pod, whose address another pod will have.
+            && !(self.version() >= 8 && decision.kinds.contains(&Kind::Compromised));
         decision.target.source().filter(|_| counts)
     }
 }

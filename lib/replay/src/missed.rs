@@ -61,7 +61,7 @@ impl Source {
             Some(Exemption::Inside) => return "it is an inside address that was served, and may be a proxy",
             Some(Exemption::Gateway) => return "most visitors come through it, so it may be a proxy",
             Some(Exemption::TrustedProxy | Exemption::DeclaredProxy) => return "it is a trusted proxy",
-            Some(Exemption::Host) | None => {}
+            Some(Exemption::Host | Exemption::Pod) | None => {}
         }
         match self.standing {
             Standing::User | Standing::Shared => {

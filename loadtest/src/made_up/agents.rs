@@ -81,6 +81,7 @@ impl Agents {
             let drain = if host == SILENT { &agents.silent } else { &agents.all };
             let (samples, messages) = mpsc::channel(QUEUE);
             let link = SensorLink {
+                is_node: watch::Sender::default(),
                 standing: watch::Sender::default(),
                 learning: watch::Sender::default(),
                 paused_until: watch::Sender::default(),

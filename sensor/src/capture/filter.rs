@@ -13,6 +13,7 @@ mod compile;
 mod coordinator_exclusion;
 mod expression;
 mod filtered;
+mod first_packets;
 mod interpreter;
 mod login_ports;
 
@@ -20,6 +21,7 @@ pub use bytecode::ProgramError;
 pub use coordinator_exclusion::MAX_COORDINATORS;
 pub use expression::SyntaxError;
 pub use filtered::{FilteredError, FilteredSource};
+pub(crate) use first_packets::{FIRST_PACKET_BYTES, first_packets};
 pub(crate) use login_ports::capture_whole_logins;
 
 use crate::frame::Frame;

@@ -7,7 +7,7 @@ mod ring;
 
 pub use interface::{Interface, LiveError};
 pub use ring::{FanoutGroup, PacketSockets, RingOptions, RingSource};
-pub(crate) use ring::{MAX_HANDOVER_DELAY, SynSocket};
+pub(crate) use ring::{MAX_HANDOVER_DELAY, PodSocket, SynSocket};
 
 use crate::frame::{Frame, FrameSource, NextFrame};
 pub(super) use interface::find_interface;

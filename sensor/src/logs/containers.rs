@@ -18,6 +18,7 @@ mod volumes;
 pub(super) use connections::capture_connections;
 pub(super) use container::{Container, FORMAT_KEY, PROGRAM_KEY, is_same_network};
 pub use engines::is_port_of_container;
+pub(crate) use pods::PodNetworks;
 pub(super) use programs::program_of_image;
 pub(super) use unwrapping::Unwrapper;
 

@@ -1,6 +1,7 @@
 //! Passes what monitored hosts begin to the detector of outbound traffic, with or without the parsers of payloads.
 
 use super::{DNS_PORT, PipelineSettings};
+use crate::pods::PodTraffic;
 use netguard_core::{
     net::Protocol,
     sign::{Mark, Sign},
@@ -13,6 +14,7 @@ use netguard_detect::{
     outbound::{Finding, FindingKind, HostSign, OutboundDetector, UdpClients},
     packet::{FiveTuple, IcmpMeaning, Packet, Transport},
 };
+use std::sync::Arc;
 
 /// Bytes of the header of an ICMP echo (RFC 792).
 const ECHO_HEADER: u32 = 8;
@@ -27,6 +29,7 @@ pub(super) struct OwnHosts {
     /// Whether the events are made from the rows of a log, whose calls are counted at their beginnings.
     pub(super) reads_rows: bool,
     pub(super) has_parsers: bool,
+    pods: Arc<PodTraffic>,
 }
 
 impl OwnHosts {
@@ -37,6 +40,7 @@ impl OwnHosts {
             udp_clients: UdpClients::new(settings.seed),
             attribute: settings.attribute,
             reads_rows: false,
+            pods: settings.pods.clone(),
         }
     }
 
@@ -44,9 +48,17 @@ impl OwnHosts {
     pub(super) fn observe(
         &mut self,
         observation: &Observation,
+        evidence: &mut Accumulator,
         service: impl FnOnce(FlowId) -> Option<ApplicationProtocol>,
     ) {
         let Observation { flow, at, event, .. } = observation;
+        let has_failed = matches!(event, FlowEvent::Refused | FlowEvent::Unanswered);
+        if has_failed && self.pods.is_on_node() {
+            if self.pods.is_of_pod(flow, *at) {
+                return self.detector.on_failure_of_pod(observation);
+            }
+            evidence.add_node_failure(flow, *at);
+        }
         self.detector.observe(observation);
         match event {
             // Queries are judged by their names.

@@ -4,6 +4,7 @@ use super::ChecksumPolicy;
 use crate::{
     learning::{MAX_INITIATORS, max_initiators},
     logs::Witness,
+    pods::PodTraffic,
     standing::BlockedSources,
 };
 use netguard_core::net::Prefix;
@@ -48,6 +49,7 @@ pub struct PipelineSettings {
     /// Where connections to this host are noted, if its logs are read.
     pub witness: Option<Arc<Witness>>,
     pub blocked: BlockedSources,
+    pub pods: Arc<PodTraffic>,
     /// What the pipelines of one sensor know of logins together; `None` for a single pipeline. The history of a witness has priority.
     pub shared: Option<(SharedLogins, SipExchanges)>,
 }
@@ -94,6 +96,7 @@ impl PipelineSettings {
             trusted_tunnels: Vec::new(),
             witness: None,
             blocked: BlockedSources::default(),
+            pods: Arc::default(),
             shared: None,
         }
     }

@@ -1,5 +1,6 @@
 //! `/ui/alerts?id=…`: one alert, what to do about it, and who was notified.
 
+use netguard_core::pod::PodName;
 use super::{has_ended, place, severity_badge, state_badges};
 use crate::{
     change::{Act, Change},
@@ -31,7 +32,13 @@ pub(super) async fn show(visitor: &Visitor, id: u64) -> Result<Markup, Problem> 
                 dt { "Latest report" } dd { (prose(&alert.summary)) }
                 @if let Some(problem) = problem { dt { "What to do" } dd { (prose(problem.remedy)) } }
                 @if let (Some(host), "compromised") = (&alert.host, alert.kind.as_str()) {
-                    dt { "What to do" } dd { a href=(crate::parts::link("/ui/suspects", &[("host", host)])) { "Look at all signs of this host" } }
+                    @if let Some(pod) = PodName::parse(host) {
+                        dt { "Namespace" } dd { (text(&pod.namespace)) }
+                        dt { "Workload" } dd { (text(&pod.workload)) }
+                        dt { "Pod" } dd { (text(&pod.name)) }
+                    } @else {
+                        dt { "What to do" } dd { a href=(crate::parts::link("/ui/suspects", &[("host", host)])) { "Look at all signs of this host" } }
+                    }
                 }
                 @if crate::parts::is_of_honeytoken(&alert) {
                     dt { "What to do" } dd { "Find out who could read that place, and change the real secrets that are stored with it." }

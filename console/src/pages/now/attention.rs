@@ -1,5 +1,6 @@
 //! The top of the first page: the verdict, what needs a person, and which hosts are not seen.
 
+use netguard_core::pod::PodName;
 use super::situation::judge;
 use crate::{
     parts::{
@@ -28,10 +29,14 @@ pub(super) fn verdict(
     let is_many = status.is_large() && hosts.attention as usize > MAX_LINES;
     let gaps = if is_many { sum_up(hosts) } else { not_seen(status, agents, now) };
     let needs = needs_you(status, alerts, now);
-    let is_compromised = alerts.iter().any(|alert| alert.state == "open" && alert.kind == "compromised");
+    let compromised = || alerts.iter().filter(|alert| alert.state == "open" && alert.kind == "compromised");
+    let is_compromised = compromised().any(|alert| alert.host.as_deref().and_then(PodName::parse).is_none());
     let (tone, sentence) = match judge(status, newest, now) {
         ("good", _) if is_compromised => {
             ("bad", html! { "One of your hosts " a href="/ui/suspects" { "may be compromised" } "." })
+        }
+        ("good", _) if compromised().next().is_some() => {
+            ("bad", html! { "One of your pods " a href="/ui/alerts" { "may be compromised" } "." })
         }
         judged => judged,
     };

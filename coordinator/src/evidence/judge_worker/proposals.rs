@@ -46,7 +46,7 @@ const MAX_REFUSED: usize = 8_192;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The queue of the judge's proposals and detections.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct ProposalQueue {
     /// Proposals that stop proven attackers. They are sent first.
     proven: mpsc::Sender<Finding>,

@@ -2,7 +2,7 @@
 
 use super::{
     JudgeCommand, JudgeQuery, attacked_pods, contact_limit::ContactLimit, evidence_task::EvidenceTask,
-    fair_queue::FairQueue, lifted, proposals::ProposalQueue, single_sensor_limit::SingleSensorLimit,
+    fair_queue::FairQueue, lifted, pod_scans::{PodScans, ReportedScan, name_attacking_pod}, proposals::ProposalQueue, single_sensor_limit::SingleSensorLimit,
 };
 use crate::{
     coalesce::wait_for_more,
@@ -21,6 +21,7 @@ use netguard_judge::{self as judge, Arrival, BatchId, Judge, Proposal};
 use netguard_kubernetes::ClusterMap;
 use netguard_ledger::{Command, Ledger};
 use std::{
+    net::IpAddr,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,
     time::{Duration, Instant, SystemTime},
@@ -62,6 +63,7 @@ pub(super) struct JudgeThread {
     feeds: watch::Receiver<Arc<Sets>>,
     cluster_map: watch::Receiver<ClusterMap>,
     proposals: ProposalQueue,
+    pod_scans: PodScans,
     single_sensor_limit: SingleSensorLimit,
     contact_limit: ContactLimit,
     /// Acknowledgements of judged sub-batches that were not sent yet.
@@ -98,6 +100,19 @@ impl judge::FleetHosts for KnownHosts {
         self.consensus.ledger().hosts_within(prefix).next().is_some()
             || self.cluster_map.borrow().node_within(prefix).is_some()
     }
+
+    fn is_watched_node(&self, address: IpAddr) -> bool {
+        let (ledger, map) = (self.consensus.ledger(), self.cluster_map.borrow());
+        ledger.hosts_within(Prefix::host(address)).any(|(_, host)| map.has_node(host))
+    }
+
+    fn has_pod_within(&self, prefix: Prefix) -> bool {
+        self.cluster_map.borrow().has_pod_within(prefix)
+    }
+
+    fn pod_since(&self, address: IpAddr) -> Option<Timestamp> {
+        self.cluster_map.borrow().address_changed_at(address)
+    }
 }
 
 fn new_judge(consensus: &Consensus, cluster_map: &watch::Receiver<ClusterMap>, max_bytes: usize) -> Judge {
@@ -111,7 +126,7 @@ impl JudgeThread {
         (consensus, sensor_count, rules): (Consensus, SensorCount, watch::Receiver<RuleSet>),
         (mut feeds, cluster_map): (watch::Receiver<Arc<Sets>>, watch::Receiver<ClusterMap>),
         max_bytes: usize,
-        proposals: ProposalQueue,
+        (proposals, pod_scans): (ProposalQueue, PodScans),
         events: EventHub,
         trace_feedback: TraceFeedback,
         metrics: PipelineMetrics,
@@ -129,6 +144,7 @@ impl JudgeThread {
             feeds,
             cluster_map,
             proposals,
+            pod_scans,
             single_sensor_limit: SingleSensorLimit::default(),
             contact_limit: ContactLimit::default(),
             accepted: Vec::new(),
@@ -289,6 +305,11 @@ impl JudgeThread {
                     task.has_decided = true;
                     self.submit(proposal, span.get_or_insert_with(|| span_of(&sub_batch, at)));
                 }
+                if let Some((address, sign)) = self.judge.pod_scan(record) {
+                    task.has_decided = true;
+                    let scan = ReportedScan::new(&sub_batch.sensor, address, record, sign);
+                    self.pod_scans.submit(scan, span_of(&sub_batch, at));
+                }
             }
             task.judged_count += records.len();
         }
@@ -364,7 +385,9 @@ impl JudgeThread {
             if let Some(kind) = detection.kinds.first() {
                 self.metrics.detections.count(*kind);
             }
-            if !self.proposals.report(Command::Detect(Box::new(detection.into_detection(context.now)))) {
+            let mut detection = detection.into_detection(context.now);
+            name_attacking_pod(&mut detection, &self.cluster_map.borrow());
+            if !self.proposals.report(Command::Detect(Box::new(detection))) {
                 self.metrics.count_dropped("judging", "detections_full", 1);
             }
         }

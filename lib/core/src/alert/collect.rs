@@ -309,6 +309,10 @@ fn observe_decision(event: &DecisionEvent) -> Option<Observation> {
     let automatic = [Origin::Detector, Origin::Decoy].map(Origin::name);
     decision.origin.as_deref().filter(|origin| automatic.contains(origin))?;
     let DecisionDetails { kinds, score_parts, sensors, .. } = decision.details.as_deref()?;
+    // The block of a pod has the alert of its detection.
+    if kinds.iter().any(|kind| kind == Kind::Compromised.name()) {
+        return None;
+    }
     let parts = score_parts.iter().map(|part| (part.kind.as_str(), part.points_milli));
     let kind = strongest_kind(parts, kinds.first().map(String::as_str))?;
     // A decoy on the Internet is contacted all the time, and a honeytoken has the alert of its own event.

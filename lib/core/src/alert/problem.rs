@@ -68,6 +68,11 @@ impl Problem {
             remedy: "check `ip link`, and `interfaces` in its settings",
         },
         Self {
+            kind: "capture.pods_unseen",
+            meaning: "the sensor cannot capture the connection attempts of pods, so their scans count as those of the node",
+            remedy: "the sensor's log has the cause; restart the sensor, with CAP_NET_RAW",
+        },
+        Self {
             kind: "capture.paused",
             meaning: "an owner has paused the sensor, so it sees no packets",
             remedy: "`netguard capture` says until when; `netguard capture start` ends the pause",

@@ -8,6 +8,8 @@ use crate::{
     decision::{Decision, DecisionId, Detection, ScorePart, Target, Trait, Verb},
     kind::Kind,
     location::Location,
+    pod::PodName,
+    subject::Subject,
     time::Timestamp,
 };
 use serde::{Deserialize, Serialize};
@@ -219,6 +221,9 @@ pub struct DetectionEvent {
     pub first_packet_at: Timestamp,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub techniques: Vec<EventTechnique>,
+    /// The pod that attacks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<Box<PodName>>,
 }
 
 impl DetectionEvent {
@@ -244,7 +249,13 @@ impl DetectionEvent {
 
 impl From<&Detection> for DetectionEvent {
     fn from(detection: &Detection) -> Self {
+        // Other kinds can be about any name that a log has.
+        let pod = match (&detection.subject, detection.kinds.first()) {
+            (Subject::Host(name), Some(Kind::Compromised | Kind::MemberAttack)) => PodName::parse(name.as_str()),
+            _ => None,
+        };
         Self {
+            pod: pod.map(Box::new),
             target: (&detection.subject).into(),
             kinds: detection.kinds.iter().map(|kind| kind.name().to_owned()).collect(),
             score: detection.score.total_milli / 1000,

@@ -193,6 +193,11 @@ Answered = "answered",
     Served = "served",
     /// The record is about a website whose ordinary visitors mostly come through such sources.
     Gateway = "gateway",
+    /// The source is a pod on the sensor's node, and the record has the sign of its scan. If the node's runtime has recorded the
+    /// pod, `peer` is `NAMESPACE/POD`, and the sign's `name` its uid.
+    PodScan = "pod_scan",
+    /// For a node: its own failed attempts in the fleet's networks, without those of its pods. Its objects are the endpoints.
+    NodeFailure = "node_failure",
 }
 
 impl Fact {

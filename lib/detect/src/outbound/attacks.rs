@@ -57,7 +57,7 @@ pub(super) struct Attacks {
 }
 
 /// Whether resolvers, monitors and traceroute fail at many such endpoints.
-fn fails_routinely(port: u16) -> bool {
+pub(super) fn fails_routinely(port: u16) -> bool {
     matches!(port, 53 | 113 | 123 | 161 | 853 | 5666 | 9090..=9499 | 10_050 | 33_434..=33_534)
 }
 
@@ -93,12 +93,7 @@ impl Attacks {
                 self.add_outcome(observation, true, names)
             }
             FlowEvent::Refused | FlowEvent::Unanswered => {
-                if *event == FlowEvent::Refused
-                    && pair.protocol == Protocol::TCP
-                    && let Some(victim) = self.victim(&pair)
-                {
-                    victim.has_refused_connection = true;
-                }
+                self.note_refusal(observation);
                 self.add_outcome(observation, false, names)
             }
             FlowEvent::Ended(session) if pair.is_external() || !DATABASE_PORTS.contains(&pair.port) => {
@@ -112,6 +107,15 @@ impl Attacks {
                 host.add_refusals(flow, refused, is_named(), *at)
             }
             _ => None,
+        }
+    }
+
+    pub(super) fn note_refusal(&mut self, Observation { flow, event, .. }: &Observation) {
+        if *event == FlowEvent::Refused
+            && flow.protocol == Protocol::TCP
+            && let Some(victim) = self.victim(&CalledService::of(flow))
+        {
+            victim.has_refused_connection = true;
         }
     }
 

@@ -47,13 +47,7 @@ impl OutboundDetector {
             self.add_sign(HostSign { flow: *flow, sign });
         }
         match event {
-            FlowEvent::Refused | FlowEvent::Unanswered if flow.protocol == Protocol::TCP => {
-                let Some((pair, day)) = self.day(flow, true, *at) else { return };
-                day.add_failure(flow.source_port);
-                if let Some(sign) = day.failed_calls(&pair).filter(|_| pair.is_external()) {
-                    self.report(flow, sign, Duration::ZERO);
-                }
-            }
+            FlowEvent::Refused | FlowEvent::Unanswered => self.add_failed_call(flow, *at),
             FlowEvent::HalfOpen | FlowEvent::OneSided | FlowEvent::Answered
                 if flow.destination_port != DNS_PORT =>
             {
@@ -65,6 +59,23 @@ impl OutboundDetector {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Counts a failed attempt that a node has passed on for a pod. It is no part of a scan by the node.
+    pub fn on_failure_of_pod(&mut self, observation: &Observation) {
+        self.attacks.note_refusal(observation);
+        self.add_failed_call(&observation.flow, observation.at);
+    }
+
+    fn add_failed_call(&mut self, flow: &FiveTuple, at: Timestamp) {
+        if flow.protocol != Protocol::TCP {
+            return;
+        }
+        let Some((pair, day)) = self.day(flow, true, at) else { return };
+        day.add_failure(flow.source_port);
+        if let Some(sign) = day.failed_calls(&pair).filter(|_| pair.is_external()) {
+            self.report(flow, sign, Duration::ZERO);
         }
     }
 

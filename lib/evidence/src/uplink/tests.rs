@@ -66,6 +66,7 @@ impl Scene {
 async fn samples_wait_for_a_coordinator_that_reads_them_and_a_pause_lasts_at_most_a_day() {
     let ((samples, messages), (paused_until, mut pause)) = (mpsc::channel(1), watch::channel(None));
     let link = SensorLink {
+        is_node: watch::Sender::default(),
         standing: watch::Sender::default(),
         learning: watch::Sender::default(),
         paused_until,

@@ -2,7 +2,7 @@
 
 use super::entry::{Entry, ObjectName, addresses, label};
 use k8s_openapi::{api::core::v1 as api, apimachinery::pkg::apis::meta::v1::ObjectMeta};
-use netguard_core::time::Timestamp;
+use netguard_core::{pod::PodName, time::Timestamp};
 use std::{net::IpAddr, sync::Arc};
 
 /// A pod that has a node, and has not ended.
@@ -17,6 +17,15 @@ pub struct Pod {
     pub created_at: Timestamp,
     /// Whether it is being deleted, so that its addresses will soon be free.
     pub is_terminating: bool,
+}
+
+impl Pod {
+    /// Returns its name in detections and alerts.
+    #[must_use]
+    pub fn full_name(&self) -> PodName {
+        let ObjectName { namespace, name } = self.name.clone();
+        PodName { namespace, workload: self.workload.name.clone(), name }
+    }
 }
 
 /// The Deployment, DaemonSet, StatefulSet or Job of a pod. A pod without an owner is its own workload.

@@ -4,7 +4,7 @@ use super::{
     entry::{Change, ObjectName, Table},
     pod::Pod,
 };
-use netguard_core::time::Timestamp;
+use netguard_core::{net::Prefix, time::Timestamp};
 use rpds::{QueueSync, RedBlackTreeMapSync};
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
@@ -68,6 +68,16 @@ impl Pods {
     /// Whether a pod has this address now.
     pub(super) fn has(&self, address: IpAddr) -> bool {
         self.owners.get(&address).is_some_and(|owners| owners.iter().any(|owner| owner.until.is_none()))
+    }
+
+    /// Whether a pod has an address in a network, or had one a short while ago.
+    pub(super) fn has_within(&self, network: Prefix) -> bool {
+        self.owners.range(network.address()..=network.last_address()).next().is_some()
+    }
+
+    /// Returns when an address last changed its owner, as far as that is known.
+    pub(super) fn changed_at(&self, address: IpAddr) -> Option<Timestamp> {
+        self.owners.get(&address)?.iter().map(|owner| owner.until.unwrap_or(owner.pod.created_at)).max()
     }
 
     fn assign(&mut self, pod: &Arc<Pod>) {

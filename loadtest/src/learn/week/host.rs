@@ -60,6 +60,7 @@ impl Host {
             honeytokens: None,
             decoy: None,
             sensor: Some(SensorLink {
+                is_node: watch::Sender::default(),
                 standing: watch::Sender::default(),
                 learning,
                 paused_until: watch::Sender::default(),

@@ -76,6 +76,7 @@ pub(super) fn start(
         honeytokens: Some(watch::Sender::default()),
         decoy: None,
         sensor: Some(SensorLink {
+            is_node: watch::Sender::default(),
             standing: watch::Sender::default(),
             learning: watch::Sender::default(),
             paused_until: watch::Sender::default(),

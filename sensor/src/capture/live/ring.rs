@@ -6,10 +6,12 @@
 //! sensor's clock.
 
 mod block;
+mod pod_socket;
 mod sockets;
 mod syn_socket;
 mod sys;
 
+pub(crate) use pod_socket::PodSocket;
 pub use sockets::PacketSockets;
 pub(crate) use syn_socket::SynSocket;
 

@@ -9,6 +9,7 @@ use super::{
     programs::program_in_pod,
 };
 use netguard_core::time::Timestamp;
+use netguard_detect::outbound::PodOwner;
 use serde_json::Value;
 use std::{
     collections::BTreeMap,
@@ -24,7 +25,7 @@ const GENERATED: &str = "bcdfghjklmnpqrstvwxz0123456789";
 
 #[derive(Debug, Default)]
 pub(super) struct Pods {
-    networks: Parsed<PodNetwork>,
+    networks: PodNetworks,
     /// The directories of the containers of each pod.
     directories: Parsed<Vec<PathBuf>>,
     /// The current log in each of these directories.
@@ -34,22 +35,47 @@ pub(super) struct Pods {
 #[derive(Debug, Default)]
 struct PodNetwork {
     uid: String,
+    /// `NAMESPACE/POD`.
+    name: String,
+    /// Its interfaces on the node, and their bridge.
+    interfaces: Vec<String>,
     addresses: Vec<IpAddr>,
     annotations: Value,
     since: Timestamp,
+}
+
+/// The networks that the runtime has given to pods.
+#[derive(Debug, Default)]
+pub(crate) struct PodNetworks(Parsed<PodNetwork>);
+
+impl PodNetworks {
+    /// Returns them, the oldest first. Earlier results of a pod remain after a crash of the node, so the newest one counts.
+    fn read(&mut self, root: &Path) -> Vec<&PodNetwork> {
+        // A pod may be able to choose the addresses of further interfaces.
+        let results = entries(&root.join(NETWORKS)).filter(|path| name_of(path).ends_with("-eth0"));
+        self.0.update(results, read_network);
+        let mut networks: Vec<_> = self.0.values().collect();
+        networks.sort_by_key(|network| network.since);
+        networks
+    }
+
+    /// Returns the pods by the names of their interfaces on the node.
+    pub(crate) fn by_interface(&mut self, root: &Path) -> BTreeMap<String, PodOwner> {
+        let mut owners = BTreeMap::new();
+        for PodNetwork { uid, name, interfaces, addresses, .. } in self.read(root) {
+            let Some(&address) = addresses.first() else { continue };
+            let owner = PodOwner { address, name: name.clone(), uid: uid.clone() };
+            owners.extend(interfaces.iter().map(|interface| (interface.clone(), owner.clone())));
+        }
+        owners
+    }
 }
 
 impl Pods {
     pub(super) fn find(&mut self, root: &Path) -> Vec<(Output, Container)> {
         self.directories.update(entries(&root.join(LOGS)), |pod, _| Some(entries(pod).collect()));
         self.logs.update(self.directories.values().flatten().cloned(), |directory, _| current_log(directory));
-        // A pod may be able to choose the addresses of further interfaces.
-        let results = entries(&root.join(NETWORKS)).filter(|path| name_of(path).ends_with("-eth0"));
-        self.networks.update(results, read_network);
-        // Earlier results of a pod remain after a crash of the node, so the newest one counts.
-        let mut networks: Vec<_> = self.networks.values().collect();
-        networks.sort_by_key(|network| network.since);
-        let networks = networks.into_iter().map(|network| (network.uid.as_str(), network)).collect();
+        let networks = self.networks.read(root).into_iter().map(|network| (network.uid.as_str(), network)).collect();
         self.logs
             .values()
             .filter_map(|log| Some((Output::File(log.clone()), describe(log, &networks)?)))
@@ -66,13 +92,17 @@ fn current_log(directory: &Path) -> Option<PathBuf> {
 
 fn read_network(path: &Path, since: Timestamp) -> Option<PodNetwork> {
     let cached = read_json(path)?;
-    let uid = items(&cached["cniArgs"]).find(|pair| pair[0] == "K8S_POD_UID")?[1].as_str()?.to_owned();
+    let argument = |key: &str| items(&cached["cniArgs"]).find(|pair| pair[0] == key)?[1].as_str();
+    let uid = argument("K8S_POD_UID")?.to_owned();
+    let name = ["K8S_POD_NAMESPACE", "K8S_POD_NAME"].map(|key| argument(key).unwrap_or_default()).join("/");
+    let on_node = items(&cached["result"]["interfaces"]).filter(|it| it["sandbox"].as_str().is_none_or(str::is_empty));
+    let interfaces = on_node.filter_map(|it| Some(it["name"].as_str()?.to_owned())).collect();
     let address = |ip: &Value| ip["address"].as_str()?.split('/').next()?.parse().ok();
     let annotations = cached["capabilityArgs"]["io.kubernetes.cri.pod-annotations"].as_object();
     let mut annotations = annotations.cloned().unwrap_or_default();
     annotations.retain(|key, _| key.starts_with(PROGRAM_KEY) || key.starts_with(FORMAT_KEY));
     let addresses = items(&cached["result"]["ips"]).filter_map(address).collect();
-    Some(PodNetwork { uid, addresses, annotations: annotations.into(), since })
+    Some(PodNetwork { uid, name, interfaces, addresses, annotations: annotations.into(), since })
 }
 
 fn describe(log: &Path, networks: &BTreeMap<&str, &PodNetwork>) -> Option<Container> {
@@ -111,6 +141,22 @@ fn workload_of(pod: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_pod_is_found_by_its_interface_on_the_node() {
+        let root = tempfile::tempdir().unwrap();
+        let cached = serde_json::json!({
+            "cniArgs": [["K8S_POD_NAMESPACE", "shop"], ["K8S_POD_NAME", "debug"], ["K8S_POD_UID", "17"]],
+            "result": {
+                "interfaces": [{"name": "veth7"}, {"name": "eth0", "sandbox": "/run/netns/cni-1"}],
+                "ips": [{"address": "10.244.1.7/24"}],
+            },
+        });
+        std::fs::create_dir_all(root.path().join(NETWORKS)).unwrap();
+        std::fs::write(root.path().join(NETWORKS).join("pods-1-eth0"), cached.to_string()).unwrap();
+        let owner = PodOwner { address: "10.244.1.7".parse().unwrap(), name: "shop/debug".into(), uid: "17".into() };
+        assert_eq!(PodNetworks::default().by_interface(root.path()), BTreeMap::from([("veth7".to_owned(), owner)]));
+    }
 
     #[test]
     fn the_gateways_of_istio_are_found_and_its_sidecars_are_not() {

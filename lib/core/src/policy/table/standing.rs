@@ -89,7 +89,8 @@ pub(super) const ROWS: &[KindRow] = &[
         measure: Measure::FactCount(Fact::Sign),
         technique: "T1584",
         description: "One of our own hosts shows a certain [sign](signs.md), or one owner several new kinds within a day. This raises one alert \
-            for the host in every mode but `off`. It makes no decision, and `threshold` has no effect.",
+            for the host in every mode but `off`. It makes no decision, and `threshold` has no effect. A [pod that \
+            scans](kubernetes.md#pods-that-scan) gets this alert in the place of its node, and a block if its namespace allows that.",
         ..GUESSED_LOGIN
     },
 ];

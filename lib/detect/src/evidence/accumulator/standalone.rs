@@ -174,6 +174,16 @@ impl Accumulator {
         }
     }
 
+    /// Adds a failed attempt of a node itself to its record, if another sensor may have seen it.
+    pub fn add_node_failure(&mut self, flow: &FiveTuple, at: Timestamp) {
+        if self.monitored.may_be_on_link(flow.destination)
+            && let Some(record) = self.record_of_host(flow.source, at, at)
+        {
+            record.counters.add(Fact::NodeFailure, 1);
+            record.objects_mut(Fact::NodeFailure).insert_endpoint(flow.destination, flow.destination_port);
+        }
+    }
+
     /// Whether a monitored host sent a first packet.
     #[inline]
     #[must_use]

@@ -112,9 +112,14 @@ pub(super) fn detach(socket: &OwnedFd, interface: u32) -> io::Result<()> {
 
 /// Lets a socket without a ring capture what arrives at any interface and passes a filter.
 pub(super) fn capture_incoming(socket: &OwnedFd, filter: &[Instruction]) -> io::Result<()> {
-    attach_filter(socket, filter)?;
     // Before Linux 4.20 this fails, and outgoing packets are received too.
     let _ = set::<c_int>(socket, libc::SOL_PACKET, libc::PACKET_IGNORE_OUTGOING, &1);
+    capture_everywhere(socket, filter)
+}
+
+/// Does the same for both directions, or replaces the filter.
+pub(super) fn capture_everywhere(socket: &OwnedFd, filter: &[Instruction]) -> io::Result<()> {
+    attach_filter(socket, filter)?;
     bind(socket, 0, u16::try_from(libc::ETH_P_ALL).map_err(io::Error::other)?)
 }
 
