@@ -22,6 +22,7 @@ mod enumerations;
 mod envoy;
 mod event;
 mod evidence;
+mod exposed;
 mod flows;
 mod logs;
 mod net;

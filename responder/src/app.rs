@@ -20,7 +20,7 @@ use crate::{
     metrics::ResponderMetrics,
     nginx_check::NginxCheck,
     nginx_without_lua::NginxWithoutLua,
-    service::{CommitConfirm, Inputs, Local, Service, Status, is_recoverable},
+    service::{CommitConfirm, Inputs, Local, Service, Status, StoredServices, is_recoverable},
     subscription::{FromCluster, PUSH_QUEUE, ResumePoint, Subscription},
 };
 use anyhow::Context as _;
@@ -148,6 +148,8 @@ pub async fn run_with<B: Backend + 'static>(
     if let Some(forward_auth) = forward_auth.clone() {
         enforcer = enforcer.with_forward_auth(forward_auth);
     }
+    let services = StoredServices::read(&config.data_dir);
+    enforcer.backend_mut().set_services(services.current());
     repair_firewall(&mut enforcer).await?;
 
     shown.registry.register_collector(DataDirectory::at(&config.data_dir));
@@ -205,6 +207,7 @@ pub async fn run_with<B: Backend + 'static>(
         .with_access(access, &config.data_dir)
         .with_cluster_time(!config.beside_coordinator)
         .with_stored_decisions(&config.data_dir)
+        .with_services(services)
         .with_known_peers_file(known_peers_file);
     let status = service.status.subscribe();
     if let Some(subscription) = subscription {

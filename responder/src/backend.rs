@@ -33,6 +33,7 @@ pub use ufw::Ufw;
 
 use netguard_core::{
     decision::Target,
+    exposed::ExposedServices,
     net::Protocol,
     plan::{Action, Actual, Element},
     time::Timestamp,
@@ -167,6 +168,11 @@ pub trait Backend: Send {
     ) -> impl Future<Output = Result<(), BackendError>> + Send {
         let _ = endpoints;
         std::future::ready(Ok(()))
+    }
+
+    /// Lets scoped blocks close all endpoints of these Services, from the next [`Self::survey`] or [`Self::apply`] on.
+    fn set_services(&mut self, services: &ExposedServices) {
+        let _ = services;
     }
 
     /// Returns how much traffic each element stopped since it was added: at most `limit` elements, the one

@@ -24,6 +24,8 @@ use std::{
 /// The file in the data directory with a copy of the cluster's decisions, which `uninstall` removes.
 pub(crate) const DECISIONS_FILE: &str = "decisions";
 pub(crate) const ACCESS_FILE: &str = "access";
+/// The file with the exposed Services of a Kubernetes cluster.
+pub(crate) const SERVICES_FILE: &str = "exposed-services";
 /// The file with the access rules that this host withholds.
 pub(crate) const WITHHELD_FILE: &str = "withheld-rules";
 /// Name of the file that serves as a mark.
@@ -206,9 +208,15 @@ pub fn remove_state(data_dir: &Path, run_dir: &Path, purge: bool) -> anyhow::Res
         }
         _ => Ok(()),
     };
-    for file in
-        [ACCESS_FILE, DECISIONS_FILE, WITHHELD_FILE, crate::local::NOTES_FILE, crate::local::SOCKET_FILE]
-            .map(|name| data_dir.join(name))
+    for file in [
+        ACCESS_FILE,
+        DECISIONS_FILE,
+        SERVICES_FILE,
+        WITHHELD_FILE,
+        crate::local::NOTES_FILE,
+        crate::local::SOCKET_FILE,
+    ]
+    .map(|name| data_dir.join(name))
     {
         check_removed(file.clone(), remove(&file, fs::remove_file))?;
     }

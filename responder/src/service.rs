@@ -4,6 +4,7 @@ mod access;
 mod cluster_time;
 mod commit_confirm;
 mod conditions;
+mod exposed;
 mod large_changes;
 mod local_calls;
 mod periodic;
@@ -13,6 +14,7 @@ mod stored_decisions;
 mod verify_schedule;
 
 pub(crate) use commit_confirm::CommitConfirm;
+pub(crate) use exposed::StoredServices;
 pub(crate) use local_calls::Local;
 
 use crate::{
@@ -106,6 +108,7 @@ pub(crate) struct Service<B> {
     known_peers_file: Option<KnownPeersFile>,
     save_peers_at: Instant,
     stored: StoredDecisions,
+    services: StoredServices,
     saved_rules: SavedRules,
     local: Local,
     access: access::AccessState,
@@ -171,6 +174,7 @@ impl<B: Backend> Service<B> {
             known_peers_file: None,
             save_peers_at: Instant::now() + SAVE_PEERS_EVERY,
             stored: StoredDecisions::default(),
+            services: StoredServices::default(),
             saved_rules: SavedRules::default(),
             local: Local::default(),
             access: access::AccessState::default(),
@@ -284,7 +288,10 @@ impl<B: Backend> Service<B> {
                 FromCluster::Push { number, .. } if number != self.subscription => {
                     self.dropped.count("subscription", "superseded");
                 }
-                FromCluster::Push { push, came_at, .. } => {
+                FromCluster::Push { mut push, came_at, .. } => {
+                    if let Some(services) = push.services.take() {
+                        self.receive_services(services).await;
+                    }
                     let time = push.time;
                     if let Err(why) = self.handle_push(*push, &mut batch) {
                         self.resubscribe(why);

@@ -13,6 +13,7 @@
 //! * [`known_peers`]: peers with which a host has long exchanged data, and the guard that keeps automatic
 //!   decisions from blocking several of them
 //! * [`event`]: the event stream, its JSON and its words
+//! * [`exposed`]: the addresses and ports of Kubernetes Services
 //! * [`feed`]: lists of what others know to be bad
 //! * [`decoy`], [`honeytoken`]: services and secrets that no honest client uses
 //! * [`attack`]: the techniques of MITRE ATT&CK
@@ -36,6 +37,7 @@ pub mod decoy;
 pub mod escape;
 pub mod event;
 pub mod evidence;
+pub mod exposed;
 pub mod feed;
 pub mod forward_auth;
 pub mod honeytoken;

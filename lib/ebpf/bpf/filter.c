@@ -89,6 +89,36 @@ INLINE int enforce_scopes(struct __sk_buff *skb, const struct key *key, const st
     return enforce_scope(skb, key->head | *group << 32, key->address[0], key->address[1], header->ip_bytes);
 }
 
+// Returns the action of the blocks that close a Service with this endpoint.
+INLINE int enforce_service(struct __sk_buff *skb, const struct key *key, const struct key *endpoint, __u64 bytes) {
+    __u32 *scopes = bpf_map_lookup_elem(&services, endpoint);
+    if (!scopes)
+        return TC_ACT_UNSPEC;
+#pragma unroll
+    for (int index = 0; index < MAX_SCOPES; index++) {
+        __u64 scope = scopes[index];
+        if (!scope)
+            break;
+        int action = enforce_scope(skb, key->head | scope << 32, key->address[0], key->address[1], bytes);
+        if (action != TC_ACT_UNSPEC)
+            return action;
+    }
+    return TC_ACT_UNSPEC;
+}
+
+// Returns the action of the blocks that close the Service at a packet's destination, or at its node port.
+INLINE int enforce_services(struct __sk_buff *skb, __u32 start, const struct key *key, const struct transport *header) {
+    struct key endpoint;
+    if (!read_address(skb, start, version_of(key), DESTINATION, &endpoint))
+        return TC_ACT_UNSPEC;
+    set_number(&endpoint, bpf_ntohs(header->ports[DESTINATION]));
+    int action = enforce_service(skb, key, &endpoint, header->ip_bytes);
+    if (action != TC_ACT_UNSPEC)
+        return action;
+    endpoint.address[0] = endpoint.address[1] = 0;
+    return enforce_service(skb, key, &endpoint, header->ip_bytes);
+}
+
 // Returns the action for a packet. Inlined, it would take registers from innocent packets.
 static __noinline int enforce(struct __sk_buff *skb, struct key *key)
 {
@@ -109,8 +139,11 @@ static __noinline int enforce(struct __sk_buff *skb, struct key *key)
         return TC_ACT_UNSPEC;
 
     int action = enforce_scope(skb, key->head, key->address[0], key->address[1], header.ip_bytes);
-    if (action == TC_ACT_UNSPEC && (protocol == IPPROTO_TCP || protocol == IPPROTO_UDP))
+    if (action == TC_ACT_UNSPEC && (protocol == IPPROTO_TCP || protocol == IPPROTO_UDP)) {
         action = enforce_scopes(skb, key, &header);
+        if (action == TC_ACT_UNSPEC)
+            action = enforce_services(skb, start, key, &header);
+    }
     if (action != TC_ACT_UNSPEC)
         return action;
     struct element *element = find_element(key, THROTTLE);

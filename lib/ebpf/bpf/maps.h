@@ -33,6 +33,10 @@ MAP(prefixes, LPM_TRIE, struct key, struct source, 1 << 22, BPF_F_NO_PREALLOC);
 // Both also hold scoped blocks. Bits 8 to 23 of their version are a port, and bit 24 is set if it stands for its group.
 // This map has these bits for each port of a group.
 MAP(groups, HASH, __u32, __u64, 64, 0);
+// The endpoints of Kubernetes Services, each with these bits of the further scopes that close it, up to the first 0.
+// The number of a key is the port. A node port has the address 0 of each version.
+#define MAX_SCOPES 32
+MAP(services, HASH, struct key, __u32[MAX_SCOPES], 1 << 14, BPF_F_NO_PREALLOC);
 MAP(dropped, PERCPU_ARRAY, __u32, __u64[VERBS], 1, 0);
 
 // The remote endpoints of connections that stay open, and the local endpoints that every source reaches.

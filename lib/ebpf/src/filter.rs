@@ -4,7 +4,8 @@ use crate::{
     Direction,
     attachment::{Position, Program, remove_unused_marks},
     maps::{Endpoints, io_error, replace_endpoints, take},
-    sources::{Entry, Sources, Verb},
+    services::Services,
+    sources::{Entry, Scope, Sources, Verb},
     tcx,
 };
 use aya::{
@@ -14,7 +15,7 @@ use aya::{
 };
 use ipnet::IpNet;
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fmt, io,
     net::{IpAddr, SocketAddr},
     time::Duration,
@@ -67,6 +68,7 @@ pub struct Filter {
     sources: Sources,
     management: Endpoints,
     decoys: Endpoints,
+    services: Services,
     blocked: Blocked,
     settings: Array<MapData, [[u64; 2]; 4]>,
     dropped: PerCpuArray<MapData, [u64; 2]>,
@@ -97,6 +99,7 @@ impl Filter {
             sources: Sources::take(&mut object)?,
             management: take(&mut object, "management")?,
             decoys: take(&mut object, "decoys")?,
+            services: Services(take(&mut object, "services")?),
             blocked,
             settings: take(&mut object, "settings")?,
             dropped: take(&mut object, "dropped")?,
@@ -170,6 +173,12 @@ impl Filter {
     /// Sets the local TCP endpoints that every source reaches. Returns whether the kernel held others.
     pub fn set_decoys(&mut self, endpoints: &BTreeSet<SocketAddr>) -> io::Result<bool> {
         replace_endpoints(&mut self.decoys, endpoints)
+    }
+
+    /// Sets the endpoints that blocks of other ports close too, each with up to 32 such scopes. An unspecified address
+    /// stands for all addresses of its IP version.
+    pub fn set_services(&mut self, endpoints: &BTreeMap<SocketAddr, Vec<Scope>>) -> io::Result<()> {
+        self.services.replace(endpoints)
     }
 
     pub fn counters(&self) -> io::Result<Counters> {

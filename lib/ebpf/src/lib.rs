@@ -14,6 +14,7 @@ mod maps;
 mod marks;
 mod netlink;
 mod prefilter;
+mod services;
 mod sources;
 mod tcx;
 mod unmarked;

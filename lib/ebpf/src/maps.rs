@@ -61,13 +61,14 @@ pub(crate) fn decode([version, words @ ..]: Address) -> IpAddr {
 /// A set of `struct key`, whose numbers are ports.
 pub(crate) type Endpoints = HashMap<MapData, [[u8; 4]; 6], u8>;
 
+pub(crate) fn endpoint_key(endpoint: &SocketAddr) -> [[u8; 4]; 6] {
+    let [version, a, b, c, d] = encode(endpoint.ip().to_canonical());
+    [u32::from(endpoint.port()).to_ne_bytes(), version, a, b, c, d]
+}
+
 /// Makes a map hold exactly these endpoints. Returns whether it held others.
 pub(crate) fn replace_endpoints(map: &mut Endpoints, endpoints: &BTreeSet<SocketAddr>) -> io::Result<bool> {
-    let key = |endpoint: &SocketAddr| {
-        let [version, a, b, c, d] = encode(endpoint.ip().to_canonical());
-        [u32::from(endpoint.port()).to_ne_bytes(), version, a, b, c, d]
-    };
-    let wanted: BTreeSet<_> = endpoints.iter().map(key).collect();
+    let wanted: BTreeSet<_> = endpoints.iter().map(endpoint_key).collect();
     let held: BTreeSet<_> = map.keys().collect::<Result<_, _>>().map_err(io_error)?;
     held.difference(&wanted).try_for_each(|key| map.remove(key)).map_err(io_error)?;
     wanted.difference(&held).try_for_each(|key| map.insert(key, 0, 0)).map_err(io_error)?;

@@ -34,7 +34,7 @@ pub enum Scope {
 
 impl Verb {
     /// Returns the bits of a key's version that keep the sources of each scope apart.
-    fn scope_bits(self) -> u32 {
+    pub(crate) fn scope_bits(self) -> u32 {
         match self {
             Self::Block | Self::Throttle => 0,
             Self::BlockAt(Scope::Port(port)) => u32::from(port) << 8,

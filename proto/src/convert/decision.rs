@@ -167,6 +167,8 @@ impl From<Decision> for v1::Decision {
             threshold_at: wire_time(decision.threshold_at),
             held_by_rollout: 0,
             holes: Vec::new(),
+            closed_services: Vec::new(),
+            closed_endpoints: Vec::new(),
             witness: String::new(),
             claims: Vec::new(),
             service,

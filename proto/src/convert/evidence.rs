@@ -128,6 +128,8 @@ impl From<Hello> for v1::SensorHello {
             reads_honeytokens: true,
             reads_models: true,
             reads_standing: true,
+            reads_services: false,
+            service_addresses: Vec::new(),
             settled: None,
         }
     }

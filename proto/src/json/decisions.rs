@@ -27,6 +27,12 @@ shown! {
         /// The allowed prefixes inside its network, which it does not stop.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub holes: Vec<String>,
+        /// The first Kubernetes Services that a scoped block closes, as `NAMESPACE/NAME`.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub closed_services: Vec<String>,
+        /// In an explanation: their first endpoints, as `ADDRESS:PORT`, or as `*:PORT` for a node port.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub closed_endpoints: Vec<String>,
         pub simulated: bool,
         /// The rollout that restricts it to its canaries for now; 0 if there is none.
         pub held_by_rollout: u64,
@@ -158,7 +164,19 @@ impl Decision {
             [hole] => format!(" except {hole}"),
             [hole, others @ ..] => format!(" except {hole} and {} more", others.len()),
         };
-        format!("{}{holes}{}", self.target, only_at(self.ports.as_ref()))
+        format!("{}{holes}{}", self.target, self.scope_text())
+    }
+
+    /// Returns what follows the address of a scoped block, such as ` (only web)`, with the Services that it closes.
+    #[must_use]
+    pub fn scope_text(&self) -> String {
+        let ports = only_at(self.ports.as_ref());
+        match ports.strip_suffix(')') {
+            Some(start) if !self.closed_services.is_empty() => {
+                format!("{start} and all of {})", self.closed_services.join(", "))
+            }
+            _ => ports,
+        }
     }
 
     /// Returns whether an import with this reason is one of the reasons for the decision.

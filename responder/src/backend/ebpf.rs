@@ -16,6 +16,7 @@ pub use coverage::{Coverage, PathCheck};
 use super::{Backend, BackendError, Counters, Stopped, Survey, Treatment, reaches_this_host};
 use crate::{config::EbpfMode, preflight::DataPaths};
 use netguard_core::{
+    exposed::ExposedServices,
     plan::{Action, Actual, Element},
     time::Timestamp,
 };
@@ -41,6 +42,7 @@ pub struct Ebpf<B> {
     /// The names of the interfaces that need the program, by index.
     wanted: BTreeMap<u32, String>,
     management: BTreeSet<SocketAddr>,
+    services: ExposedServices,
     program: Option<Program>,
     coverage: Coverage,
     needs_survey: bool,
@@ -57,6 +59,7 @@ impl<B: Backend> Ebpf<B> {
             scanner: None,
             wanted: BTreeMap::new(),
             management: BTreeSet::new(),
+            services: ExposedServices::default(),
             program: None,
             coverage: Coverage::default(),
             needs_survey: false,
@@ -117,6 +120,7 @@ impl<B: Backend> Ebpf<B> {
             none => none.insert(Program::load(&self.treatment)?),
         };
         program.set_management(&self.management)?;
+        program.set_services(&self.services)?;
         if let Some(scanner) = &self.scanner {
             program.set_decoys(&scanner.latest.decoys)?;
         }
@@ -253,6 +257,12 @@ impl<B: Backend> Backend for Ebpf<B> {
         self.management.clone_from(endpoints);
         self.update(|program| program.set_management(endpoints));
         self.firewall.keep_open(endpoints).await
+    }
+
+    fn set_services(&mut self, services: &ExposedServices) {
+        self.services = services.clone();
+        self.update(|program| program.set_services(services));
+        self.firewall.set_services(services);
     }
 
     async fn top_stopped(&mut self, limit: usize) -> Result<Vec<(Element, Stopped)>, BackendError> {

@@ -4,6 +4,7 @@ use super::{
     Backend, BackendError, Counters, Firewalld, Iptables, Memory, Nftables, Persistent, Stopped, Survey, Ufw,
 };
 use netguard_core::{
+    exposed::ExposedServices,
     plan::{Action, Element},
     time::Timestamp,
 };
@@ -106,6 +107,10 @@ impl Backend for Firewall {
 
     async fn keep_open(&mut self, endpoints: &BTreeSet<SocketAddr>) -> Result<(), BackendError> {
         delegate!(self, backend => backend.keep_open(endpoints).await)
+    }
+
+    fn set_services(&mut self, services: &ExposedServices) {
+        delegate!(self, backend => backend.set_services(services));
     }
 
     async fn top_stopped(&mut self, limit: usize) -> Result<Vec<(Element, Stopped)>, BackendError> {

@@ -44,6 +44,7 @@ use super::{
 };
 use netguard_core::{
     decision::{Target, Verb},
+    exposed::ExposedServices,
     plan::{Action, Actual, Element},
     policy::Policy,
     signature::Packets,
@@ -79,6 +80,8 @@ pub struct Iptables {
     /// Reads the generation number of nf_tables.
     netlink: Option<NetfilterSocket>,
     config: RulesetConfig,
+    /// The Services that the rules are to have after their next change.
+    services: ExposedServices,
     /// Services that are shielded now. They decide whether `SYNPROXY` rules are needed.
     shielded: BTreeSet<Service>,
     /// Why the kernel refused `SYNPROXY` rules, if it did.
@@ -115,8 +118,10 @@ impl Iptables {
                 synproxy: false,
                 floods: BTreeSet::new(),
                 scoped: BTreeSet::new(),
+                services: ExposedServices::default(),
                 treatment,
             },
+            services: ExposedServices::default(),
             shielded: BTreeSet::new(),
             synproxy_error: None,
             generation: None,
@@ -252,6 +257,7 @@ pub mod hostile {
             synproxy: true,
             floods: std::collections::BTreeSet::new(),
             scoped: std::collections::BTreeSet::new(),
+            services: netguard_core::exposed::ExposedServices::default(),
             treatment: Treatment::default(),
         };
         let saved = SavedTable::parse(text, Table::Filter);
@@ -335,10 +341,14 @@ impl Backend for Iptables {
             repaired.extend(faults);
         }
         let scoped = elements.keys().filter_map(scoped_set).collect();
-        if self.config.floods != floods || self.config.scoped != scoped {
+        if self.config.floods != floods
+            || self.config.scoped != scoped
+            || self.config.services != self.services
+        {
             // The rules for a flood that has ended only cost time.
             self.config.floods = floods;
             self.config.scoped = scoped;
+            self.config.services = self.services.clone();
             self.write_rules(tables).await?;
             self.generation = self.generation(tables)?;
         }
@@ -460,6 +470,14 @@ impl Backend for Iptables {
             self.repair_management_peers()?;
         }
         Ok(())
+    }
+
+    fn set_services(&mut self, services: &ExposedServices) {
+        self.services = services.clone();
+        // The chains of an earlier process have rules for them already.
+        if self.tables.is_none() {
+            self.config.services = services.clone();
+        }
     }
 
     async fn top_stopped(&mut self, limit: usize) -> Result<Vec<(Element, Stopped)>, BackendError> {

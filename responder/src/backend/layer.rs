@@ -2,6 +2,7 @@
 
 use super::{Backend, BackendError, Counters, Coverage, PathCheck, Stopped, Survey};
 use netguard_core::{
+    exposed::ExposedServices,
     plan::{Action, Element},
     time::Timestamp,
 };
@@ -128,6 +129,10 @@ impl<L: Layer> Backend for L {
         limit: usize,
     ) -> impl Future<Output = Result<Vec<(Element, Stopped)>, BackendError>> + Send {
         self.inner_mut().top_stopped(limit)
+    }
+
+    fn set_services(&mut self, services: &ExposedServices) {
+        self.inner_mut().set_services(services);
     }
 
     fn coverage(&self) -> Coverage {

@@ -37,6 +37,7 @@ use capacity::SetCapacity;
 use listing::Listing;
 use netguard_core::{
     decision::{Target, Verb},
+    exposed::ExposedServices,
     plan::{Action, Element},
     subject::Service,
     time::Timestamp,
@@ -60,6 +61,8 @@ pub struct Nftables {
     nft: Nft,
     netlink: Option<Netlink>,
     config: RulesetConfig,
+    /// The Services that the rules are to have after their next change.
+    services: ExposedServices,
     /// Services that are shielded now. They decide whether `synproxy` rules are needed.
     shielded: BTreeSet<Service>,
     /// Whether the kernel supports `synproxy`. Checked when it is first needed.
@@ -123,6 +126,7 @@ impl Nftables {
                 remembered_sources: kernel::remembered_sources(),
                 ..RulesetConfig::default()
             },
+            services: ExposedServices::default(),
             shielded: BTreeSet::new(),
             synproxy: None,
             supports_sharding: None,
@@ -332,6 +336,14 @@ impl Backend for Nftables {
     async fn keep_open(&mut self, endpoints: &BTreeSet<SocketAddr>) -> Result<(), BackendError> {
         self.management_peers = Some(endpoints.clone());
         self.repair_management_peers().await.map(|_| ())
+    }
+
+    fn set_services(&mut self, services: &ExposedServices) {
+        self.services = services.clone();
+        // The table of an earlier process has rules for them already.
+        if self.generation.is_none() {
+            self.config.services = services.clone();
+        }
     }
 
     async fn top_stopped(&mut self, limit: usize) -> Result<Vec<(Element, Stopped)>, BackendError> {

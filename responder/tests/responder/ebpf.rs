@@ -13,7 +13,10 @@ use aya::{
     maps::{HashMap, Map, MapData, MapInfo},
     programs::{SchedClassifier, TcAttachType},
 };
-use netguard_core::plan::Element;
+use netguard_core::{
+    exposed::{ExposedService, ExposedServices},
+    plan::Element,
+};
 use netguard_responder::{
     backend::{Backend, Ebpf, Iptables, Nftables, PathCheck, Refusal, Treatment},
     config::EbpfMode,
@@ -232,6 +235,24 @@ fn the_layer_passes_the_conformance_suite_around_nftables_and_iptables() {
     std::thread::scope(|threads| {
         threads.spawn(|| Node::test(async |_| conforms(Nftables::default()).await));
         Node::test(async |_| conforms(Iptables::default()).await);
+    });
+}
+
+#[test]
+fn a_scoped_block_closes_its_service_where_netfilter_is_bypassed() {
+    Node::test(async |node| {
+        let blocks = [ATTACKER.map(|it| block_at(it, "30443")), INNOCENT.map(|it| block_at(it, "31443"))];
+        let mut layer = enforcing(Treatment::default(), blocks.as_flattened()).await;
+        let (pod, elsewhere) = (POD.map(|it| it.parse().unwrap()), ["203.0.113.81".parse().unwrap()]);
+        let with_address = ExposedService::balanced("shop/site", &pod, &[(PORT, 30_443)]);
+        let with_node_port = ExposedService::balanced("shop/site", &[], &[(80, PORT), (443, 30_443)]);
+        for attacked in [with_address, with_node_port] {
+            let other = ExposedService::balanced("blog/site", &elsewhere, &[(PORT, 31_443)]);
+            layer.set_services(&ExposedServices::new(vec![attacked, other]));
+            assert!(node.stops_only_the_attacker());
+            layer.set_services(&ExposedServices::default());
+            assert!(node.serves(ATTACKER));
+        }
     });
 }
 

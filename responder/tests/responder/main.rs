@@ -21,6 +21,7 @@ mod panic_scale;
 mod preflight;
 mod probing;
 mod scale;
+mod services;
 mod shards;
 mod stopping;
 mod subscription;

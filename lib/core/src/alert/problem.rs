@@ -243,6 +243,11 @@ impl Problem {
             remedy: "check its disk, and its log for the reason",
         },
         Self {
+            kind: "kubernetes.too_many_endpoints",
+            meaning: "traffic to some addresses of Services is not judged, since there are too many",
+            remedy: "expose at most 8,192 pairs of address and port, with at most 16 `externalIPs` for each Service",
+        },
+        Self {
             kind: "kubernetes.unreachable",
             meaning: "a coordinator cannot read from the Kubernetes API server, so it knows no new pod or Service",
             remedy: "check the API server and the coordinators' ClusterRole; protection goes on with the last map of the cluster",

@@ -6,6 +6,7 @@ use crate::backend::{
 };
 use netguard_core::{
     decision::{Ports, Target, Verb},
+    exposed::ExposedServices,
     net::Prefix,
     plan::{Action, Desired, EXPIRY_TOLERANCE, Element},
     time::Timestamp,
@@ -14,7 +15,7 @@ use netguard_ebpf::{self as ebpf, Blocked, Entry, Filter, Position, Rate, Rates,
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
-    net::{IpAddr, SocketAddr},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     time::{Duration, Instant},
 };
 
@@ -65,6 +66,18 @@ impl Program {
 
     pub(super) fn set_decoys(&mut self, endpoints: &BTreeSet<SocketAddr>) -> io::Result<()> {
         self.filter.set_decoys(endpoints).map(drop)
+    }
+
+    pub(super) fn set_services(&mut self, services: &ExposedServices) -> io::Result<()> {
+        let any = [IpAddr::from(Ipv4Addr::UNSPECIFIED), IpAddr::from(Ipv6Addr::UNSPECIFIED)];
+        let mut endpoints = BTreeMap::new();
+        for (endpoint, scopes) in services.further_scopes() {
+            let scopes: Vec<Scope> = scopes.into_iter().map(scope_of).collect();
+            let addresses = endpoint.address.as_ref().map_or(any.as_slice(), std::slice::from_ref);
+            endpoints
+                .extend(addresses.iter().map(|it| (SocketAddr::new(*it, endpoint.port), scopes.clone())));
+        }
+        self.filter.set_services(&endpoints)
     }
 
     pub(super) fn set_throttle(&mut self, per_minute: u32) -> io::Result<()> {

@@ -70,7 +70,7 @@ impl Iptables {
 
     /// Returns the configuration of the rules and the shielded services after `actions`.
     pub(super) fn config_after(&self, actions: &[Action]) -> (RulesetConfig, BTreeSet<Service>) {
-        let mut config = self.config.clone();
+        let mut config = RulesetConfig { services: self.services.clone(), ..self.config.clone() };
         for action in actions {
             if let Action::SetThrottle { per_minute } = *action {
                 config.throttle_per_minute = per_minute;

@@ -17,6 +17,7 @@ mod syn_proxy;
 
 use super::sets::{Family, Set};
 use crate::backend::{Refusal, Treatment};
+use netguard_core::exposed::ExposedServices;
 use std::collections::BTreeSet;
 
 /// Prefix of all our chains' names.
@@ -171,6 +172,7 @@ pub(super) struct RulesetConfig {
     pub floods: BTreeSet<Set>,
     /// The sets of scoped blocks.
     pub scoped: BTreeSet<Set>,
+    pub services: ExposedServices,
     pub treatment: Treatment,
 }
 

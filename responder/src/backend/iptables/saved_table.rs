@@ -310,6 +310,7 @@ mod tests {
             synproxy: false,
             floods: BTreeSet::new(),
             scoped: BTreeSet::new(),
+            services: netguard_core::exposed::ExposedServices::default(),
             treatment: Treatment::default(),
         }
     }

@@ -30,7 +30,7 @@ use super::{
 };
 use crate::backend::{MAX_MANAGEMENT_CONNECTIONS, Treatment, kernel::MIN_REMEMBERED_SOURCES};
 use dynamic_sets::dynamic_sets;
-use netguard_core::{decision::Verb, policy::Policy};
+use netguard_core::{decision::Verb, exposed::ExposedServices, policy::Policy};
 use rule::Rule;
 use set_matches::shard_chains;
 use std::{borrow::Cow, collections::BTreeSet, fmt::Write as _};
@@ -76,6 +76,8 @@ const RECORD_SERVED: Chain = Chain::new("record_served", None);
 const DECOY_CHAINS: &[Chain] = &[Chain::new("decoys", None)];
 /// Hooked in before DNAT (priority -100), where a packet still has the port that its client chose.
 const SCOPED: Chain = Chain::new("scoped", Some(("prerouting", -160)));
+/// Closes the other endpoints of Kubernetes Services to scoped blocks. Exists only while there are such Services.
+const SERVICE_CHAINS: &[Chain] = &[Chain::new("services", Some(("prerouting", -159)))];
 /// Look up the scoped blocks of one group of ports.
 const GROUP_CHAINS: [Chain; 3] =
     [Chain::new("at_web", None), Chain::new("at_mail", None), Chain::new("at_ssh", None)];
@@ -167,6 +169,7 @@ pub(super) struct RulesetConfig {
     /// Maximum number of datagram sources remembered at a time while a service is shielded from a flood of
     /// them.
     pub remembered_sources: u32,
+    pub services: ExposedServices,
     pub treatment: Treatment,
 }
 
@@ -181,6 +184,7 @@ impl Default for RulesetConfig {
             idle_sets: optional_lookups(&ShardedSets::default()).collect(),
             set_size: None,
             remembered_sources: MIN_REMEMBERED_SOURCES,
+            services: ExposedServices::default(),
             treatment: Treatment::default(),
         }
     }
@@ -222,12 +226,13 @@ impl RulesetConfig {
     }
 
     /// Returns the chains that exist only when needed, and whether they are needed now.
-    fn optional_chains(&self) -> [(&'static [Chain], bool); 4] {
+    fn optional_chains(&self) -> [(&'static [Chain], bool); 5] {
         [
             (SYNPROXY_CHAINS, self.synproxy),
             (OUTGOING_CHAINS, self.on_demand_sets.iter().any(Set::is_outgoing)),
             (FRAGMENT_CHAINS, self.limits_fragments()),
             (DECOY_CHAINS, !self.treatment.decoys.is_empty()),
+            (SERVICE_CHAINS, !self.services.is_empty()),
         ]
     }
 

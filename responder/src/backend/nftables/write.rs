@@ -30,7 +30,7 @@ const KERNEL: &str = "the kernel";
 impl Nftables {
     /// Creates the rules and sets that `actions` need.
     pub(super) async fn prepare(&mut self, actions: &[Action]) -> Result<(), BackendError> {
-        let mut config = self.config.clone();
+        let mut config = RulesetConfig { services: self.services.clone(), ..self.config.clone() };
         for action in actions {
             if let Action::SetThrottle { per_minute } = *action {
                 config.throttle_per_minute = per_minute;

@@ -34,7 +34,7 @@ fn datagram_reply_match(reply_port: &str, query_port: &str) -> String {
 }
 
 /// Maximum number of ports in one `multiport` match.
-const MAX_PORTS_PER_RULE: usize = 15;
+pub(super) const MAX_PORTS_PER_RULE: usize = 15;
 
 /// Matches datagrams from services that attackers use for reflection to a system port, where servers listen.
 /// Two servers of the same service talk from and to the same port, and repeat lost datagrams, so these

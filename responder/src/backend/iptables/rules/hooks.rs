@@ -5,7 +5,11 @@ use crate::{
     backend::{Refusal, iptables::sets::Family},
     probe::{SOURCE4, SOURCE6},
 };
-use netguard_core::decision::Ports;
+use netguard_core::{decision::Ports, exposed::Endpoint};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+};
 
 const OPEN_TCP: &str = "-p tcp -m tcp ! --tcp-flags SYN,ACK SYN";
 /// Data on an open connection. The kernel sends data only after a completed handshake.
@@ -52,6 +56,8 @@ impl RulesetConfig {
                     format!("-p {protocol} -m multiport --dports {ports} -m set --match-set {name} src");
                 Rule::new(&format!("{name} {protocol}"), &matches, "-g NETGUARD-STOP-SCOPED")
             }));
+            let endpoints = set.ports.map(|scope| self.services.further_endpoints(scope)).unwrap_or_default();
+            rules.extend(service_rules(&name, &endpoints, family));
         }
         rules
     }
@@ -129,6 +135,29 @@ impl RulesetConfig {
         let sets = self.floods.iter().copied().filter(move |set| set.family == family);
         sets.flat_map(floods::query_recording_rules)
     }
+}
+
+/// Returns the rules that close the further endpoints of Services to the sources in a set.
+fn service_rules(set: &str, endpoints: &BTreeSet<Endpoint>, family: Family) -> Vec<Rule> {
+    let mut by_address: BTreeMap<Option<IpAddr>, Vec<String>> = BTreeMap::new();
+    for Endpoint { address, port } in endpoints {
+        if address.is_none_or(|address| Family::of(address.is_ipv4()) == family) {
+            by_address.entry(*address).or_default().push(port.to_string());
+        }
+    }
+    let mut rules = Vec::new();
+    for (address, ports) in by_address {
+        let to = address.map(|address| format!("-d {address} ")).unwrap_or_default();
+        for ports in ports.chunks(floods::MAX_PORTS_PER_RULE).map(|ports| ports.join(",")) {
+            rules.extend(["tcp", "udp"].map(|protocol| {
+                let matches =
+                    format!("{to}-p {protocol} -m multiport --dports {ports} -m set --match-set {set} src");
+                let place = address.map_or_else(|| "nodes".to_owned(), |address| address.to_string());
+                Rule::new(&format!("{set} {protocol} {place} {ports}"), &matches, "-g NETGUARD-STOP-SCOPED")
+            }));
+        }
+    }
+    rules
 }
 
 fn loopback_rule(family: Family) -> Rule {

@@ -20,6 +20,7 @@ fn rule_names_are_unique_in_each_chain_and_comments_are_short_enough() {
     });
     let config = RulesetConfig {
         scoped: BTreeSet::new(),
+        services: ExposedServices::default(),
         throttle_per_minute: 60_000,
         synproxy: true,
         floods: floods.collect(),
@@ -61,6 +62,7 @@ fn the_rules_are_those_of_this_schema() {
         synproxy: false,
         floods: BTreeSet::new(),
         scoped: BTreeSet::new(),
+        services: ExposedServices::default(),
         treatment: Treatment::default(),
     };
     let treatment = Treatment { action: Refusal::Reject, log: Some(Log::default()), ..Treatment::default() };

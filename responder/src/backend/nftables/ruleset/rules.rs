@@ -39,6 +39,7 @@ impl RulesetConfig {
                 .rule("management$v", "$ip saddr . th sport @management$v accept"),
             "record_served" => Self::record_served_rules(),
             "scoped" => self.scoped_rules(),
+            "services" => self.scoped_exemption_rules().rules(self.service_lookup_rules()),
             "at_web" => self.lookup_rules(SetMatch::of_group(Ports::Web)),
             "at_mail" => self.lookup_rules(SetMatch::of_group(Ports::Mail)),
             "at_ssh" => self.lookup_rules(SetMatch::of_group(Ports::Ssh)),
@@ -141,13 +142,18 @@ impl RulesetConfig {
         })
     }
 
+    /// Returns the rules for packets that no scoped block stops.
+    fn scoped_exemption_rules(&self) -> Rules {
+        Rules::default()
+            .rule("without ports", "meta l4proto != 6 meta l4proto != 17 accept")
+            .rules(self.decoy_rules("fib daddr type local "))
+    }
+
     fn scoped_rules(&self) -> Rules {
         let jumps = Ports::GROUPS
             .iter()
             .flat_map(|group| group.numbers().iter().map(move |port| format!("{port} : jump at_{group}")));
-        Rules::default()
-            .rule("without ports", "meta l4proto != 6 meta l4proto != 17 accept")
-            .rules(self.decoy_rules("fib daddr type local "))
+        self.scoped_exemption_rules()
             .rule("groups", format!("th dport vmap {{ {} }}", Vec::from_iter(jumps).join(", ")))
             .rules(self.lookup_rules(SCOPED))
     }

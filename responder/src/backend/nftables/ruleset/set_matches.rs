@@ -5,7 +5,11 @@ use crate::backend::nftables::{
     sets::Set,
     shards::{KernelSet, shard_expression, shards_of},
 };
-use netguard_core::decision::{Ports, Verb};
+use netguard_core::{
+    decision::{Ports, Verb},
+    exposed::Endpoint,
+};
+use std::collections::BTreeSet;
 
 /// How packets from or to the elements of a verb's sets are handled.
 #[derive(Debug, Clone, Copy)]
@@ -86,6 +90,24 @@ pub(super) fn shard_chains(set: Set) -> impl Iterator<Item = Chain> {
     })
 }
 
+/// Returns the matches for the node ports among some endpoints, and for those with an address of one IP version.
+fn destination_matches(endpoints: &BTreeSet<Endpoint>, is_ipv4: bool) -> Vec<String> {
+    let (mut node_ports, mut addressed) = (Vec::new(), Vec::new());
+    for Endpoint { address, port } in endpoints {
+        match address {
+            None => node_ports.push(port.to_string()),
+            Some(address) if address.is_ipv4() == is_ipv4 => addressed.push(format!("{address} . {port}")),
+            Some(_) => {}
+        }
+    }
+    let with_address = if is_ipv4 { "ip daddr . th dport" } else { "ip6 daddr . th dport" };
+    [("th dport", node_ports), (with_address, addressed)]
+        .into_iter()
+        .filter(|(_, elements)| !elements.is_empty())
+        .map(|(fields, elements)| format!("{fields} {{ {} }} ", elements.join(", ")))
+        .collect()
+}
+
 impl RulesetConfig {
     /// Returns the sets for decisions with this verb; sets of single addresses come first.
     fn sets_of_verb(&self, verb: Verb) -> impl Iterator<Item = Set> {
@@ -102,9 +124,9 @@ impl RulesetConfig {
 
     /// Returns those of [`Self::lookup_rules`] that are for one IP version.
     pub(super) fn family_lookup_rules(&self, matched: SetMatch, is_ipv4: bool) -> Rules {
-        let SetMatch { verb, name, condition, address, statement, .. } = matched;
         let mut rules = Rules::default();
-        for set in self.sets_of_verb(verb).filter(|set| matched.applies_to(*set) && set.is_ipv4() == is_ipv4)
+        for set in
+            self.sets_of_verb(matched.verb).filter(|set| matched.applies_to(*set) && set.is_ipv4() == is_ipv4)
         {
             if set.ports.filter(|ports| Ports::GROUPS.contains(ports)) != matched.group {
                 continue;
@@ -114,26 +136,48 @@ impl RulesetConfig {
                 .filter(|ports| matches!(ports, Ports::One(_)))
                 .map(|it| format!("th dport {{ {} }} ", it.list()))
                 .unwrap_or_default();
-            if !self.idle_sets.contains(&set) {
-                rules = rules.rule(
-                    format!("{name}{}", set.name()),
-                    format!("{condition}{ports}{} {statement}", KernelSet::unsharded(set).lookup(address)),
-                );
+            rules = rules.rules(self.set_lookup_rules(set, matched, matched.name, &ports));
+        }
+        rules
+    }
+
+    /// Returns the rules that close the further endpoints of Services to the sources of scoped blocks.
+    pub(super) fn service_lookup_rules(&self) -> Rules {
+        let mut rules = Rules::default();
+        for set in self.sets_of_verb(Verb::Block).filter(|set| SCOPED.applies_to(*set)) {
+            let endpoints = set.ports.map(|scope| self.services.further_endpoints(scope)).unwrap_or_default();
+            for destinations in destination_matches(&endpoints, set.is_ipv4()) {
+                // A listing is compared by the names of its rules, which are too short for all endpoints.
+                let name = format!("{:08x} ", crc32c::crc32c(destinations.as_bytes()));
+                rules = rules.rules(self.set_lookup_rules(set, SCOPED, &name, &destinations));
             }
-            if self.sharded.contains(set) {
-                let jumps: Vec<String> = shards_of(set)
-                    .enumerate()
-                    .map(|(number, place)| format!("{number} : jump {}", matched.shard_chain(place)))
-                    .collect();
-                rules = rules.rule(
-                    format!("{name}{} in shards", set.name()),
-                    format!(
-                        "{condition}{ports}{} vmap {{ {} }}",
-                        shard_expression(set, address),
-                        jumps.join(", ")
-                    ),
-                );
-            }
+        }
+        rules
+    }
+
+    /// Returns the rules for one set. Their names begin with `name`, and they apply only to `destinations`.
+    fn set_lookup_rules(&self, set: Set, matched: SetMatch, name: &str, destinations: &str) -> Rules {
+        let SetMatch { condition, address, statement, .. } = matched;
+        let mut rules = Rules::default();
+        if !self.idle_sets.contains(&set) {
+            rules = rules.rule(
+                format!("{name}{}", set.name()),
+                format!("{condition}{destinations}{} {statement}", KernelSet::unsharded(set).lookup(address)),
+            );
+        }
+        if self.sharded.contains(set) {
+            let jumps: Vec<String> = shards_of(set)
+                .enumerate()
+                .map(|(number, place)| format!("{number} : jump {}", matched.shard_chain(place)))
+                .collect();
+            rules = rules.rule(
+                format!("{name}{} in shards", set.name()),
+                format!(
+                    "{condition}{destinations}{} vmap {{ {} }}",
+                    shard_expression(set, address),
+                    jumps.join(", ")
+                ),
+            );
         }
         rules
     }
