@@ -1,15 +1,16 @@
 //! Keeps the map of the Kubernetes cluster up to date, and reports when that fails.
 
-use crate::enforcement::agents::Components;
+use crate::{enforcement::agents::Components, exposure::Exposure};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{alert::Problem, shard::NodeId, time::Timestamp};
 use netguard_daemon::ticks;
 use netguard_kubernetes::ClusterMap;
 use netguard_proto::convert::Condition;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
 
 const UNREACHABLE: &str = "kubernetes.unreachable";
+const TOO_MANY_ENDPOINTS: &str = "kubernetes.too_many_endpoints";
 /// How long the API server may fail before that is a problem. Its restart takes less.
 const TOLERATED_FOR: Duration = Duration::from_secs(45);
 /// A condition that is not reported again ends after 15 s.
@@ -26,6 +27,23 @@ pub(crate) async fn report_faults(map: watch::Receiver<ClusterMap>, components: 
         was_reported = found.is_some();
         components
             .report(UNREACHABLE, found.map(|it| (format!("coordinator {node}"), it)).into_iter().collect());
+        ticks::pause(CHECK_EVERY).await;
+    }
+}
+
+/// Reports while a limit keeps addresses of Services from being monitored. Never returns.
+pub(crate) async fn report_left_out(
+    exposure: watch::Receiver<Arc<Exposure>>,
+    components: Components,
+    node: NodeId,
+) {
+    loop {
+        let left_out = exposure.borrow().left_out.clone();
+        let found = left_out.map(|service| {
+            let what = format!("{} (such as {service})", Problem::describe(TOO_MANY_ENDPOINTS));
+            (format!("coordinator {node}"), Condition { name: TOO_MANY_ENDPOINTS.to_owned(), what })
+        });
+        components.report(TOO_MANY_ENDPOINTS, found.into_iter().collect());
         ticks::pause(CHECK_EVERY).await;
     }
 }

@@ -37,6 +37,7 @@ mod departures;
 pub mod enforcement;
 pub mod events;
 pub mod evidence;
+mod exposure;
 pub mod feeds;
 mod geoip;
 pub mod history;

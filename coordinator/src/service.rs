@@ -40,6 +40,7 @@ mod capture;
 pub(crate) mod changes;
 mod channels;
 mod chunks;
+mod closed_services;
 pub(crate) mod content;
 pub(crate) mod decisions;
 mod decoy_sessions;

@@ -16,7 +16,7 @@ use crate::{
 };
 use anyhow::Context as _;
 use netguard_client::endpoints::Endpoints;
-use netguard_core::evidence::MonitoredAddresses;
+use netguard_core::{evidence::MonitoredAddresses, exposed::ExposedServices};
 use netguard_daemon::{
     BoxFuture,
     drain::Drain,
@@ -146,6 +146,7 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
             packet_requests: requested_packets,
             messages: received_messages,
             settings: Default::default(),
+            services: watch::Sender::default(),
         };
         let own = config.application == Switch::On;
         let fleet_settings = link.settings.subscribe();
@@ -173,7 +174,7 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
         );
         let (capture, options) = start_capture(
             &config,
-            (coordinators, pause.clone()),
+            (coordinators, pause.clone(), link.services.subscribe()),
             content_for_capture,
             writer.as_ref(),
             &updates,
@@ -268,7 +269,11 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
 /// Errors: an interface cannot be captured.
 async fn start_capture(
     config: &SensorConfig,
-    (coordinators, pause): (watch::Receiver<Vec<SocketAddr>>, Pause),
+    (coordinators, pause, exposed): (
+        watch::Receiver<Vec<SocketAddr>>,
+        Pause,
+        watch::Receiver<ExposedServices>,
+    ),
     content: watch::Receiver<LoadedContent>,
     writer: Option<&RecordWriter>,
     updates: &mpsc::Sender<UplinkUpdate>,
@@ -307,6 +312,7 @@ async fn start_capture(
         ring_total: config.ring_total(),
         networks: config.capture.networks.clone(),
         logged_networks: config.logs.zeek_networks.clone(),
+        exposed,
         pause,
         coordinators,
         recording,

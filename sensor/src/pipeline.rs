@@ -36,6 +36,7 @@ use login_parser::has_parsed_port;
 use loopback::LoopbackParser;
 use netguard_core::{
     evidence::EvidenceRecord,
+    exposed::ExposedServices,
     honeytoken::{HoneytokenUse, Honeytokens},
     time::Timestamp,
     web::RequestPatterns,
@@ -514,6 +515,11 @@ impl Pipeline {
     /// Replaces the monitored networks, for example after interfaces changed their addresses.
     pub fn set_monitored(&mut self, monitored: MonitoredNetworks) {
         self.collector.evidence.set_monitored(monitored);
+    }
+
+    /// Sets the Kubernetes Services whose traffic passes this host.
+    pub fn set_exposed(&mut self, services: ExposedServices) {
+        self.collector.evidence.set_exposed(services);
     }
 
     /// Encodes the learned baselines of monitored hosts; `None` if the settings disable them.

@@ -48,6 +48,7 @@ fn facts(explained: &ExplainedDecision, now: u64) -> String {
     pairs(&[
         ("decision", decision.id.clone()),
         ("action", format!("{} {}", decision.verb, decision.target_text())),
+        ("closes", decision.closed_endpoints.join(", ")),
         ("state", state.to_owned()),
         ("because", explained.because.clone()),
         ("reason", decision.reason.clone()),

@@ -89,6 +89,11 @@ impl Components<'_> {
             agents.components().clone(),
             node.node_id,
         ));
+        drain.spawn_until_drain(cluster_map::report_left_out(
+            self.pipeline.exposure.clone(),
+            agents.components().clone(),
+            node.node_id,
+        ));
         drain.spawn_until_drain(deleted_nodes::follow(map, consensus.clone(), agents.clone()));
         drain.spawn_until_drain(kubernetes::keep_ca_published(kubernetes.clone(), ring.clone()));
         drain.spawn_until_drain(kubernetes::keep_owner_renewed(config.data_dir.clone(), node.clone()));

@@ -26,6 +26,7 @@ use crate::{
         stopped_events::StoppedEvents,
     },
     events::{EnforcedOn, EnforcedRevisions, EventHub, is_large_fleet},
+    exposure::{Exposure, ServiceFeed},
     pipeline_metrics::PipelineMetrics,
 };
 pub(crate) use access::{applies_to, fleet_addresses, to_json};
@@ -78,6 +79,7 @@ pub struct PushService {
     lost: lost_revisions::LostRevisions,
     access: Arc<access::Publisher>,
     watches: Arc<callers::WatchChanges>,
+    exposure: watch::Receiver<Arc<Exposure>>,
     metrics: PipelineMetrics,
     stop: CancellationToken,
 }
@@ -87,6 +89,7 @@ impl PushService {
         consensus: Consensus,
         agents: Agents,
         events: EventHub,
+        exposure: watch::Receiver<Arc<Exposure>>,
         metrics: PipelineMetrics,
         stop: CancellationToken,
     ) -> Self {
@@ -103,6 +106,7 @@ impl PushService {
             events,
             stopped,
             access,
+            exposure,
             enforced,
             ticks,
             turns: Arc::default(),
@@ -264,6 +268,7 @@ pub(crate) async fn push_to_simulated_responder(
         restarted: false,
         lost: lost_revisions::LostRevisions::new(agents.components().clone()),
         watches_changed: Arc::default(),
+        services: ServiceFeed::new(watch::channel(Arc::default()).1, "simulated".into()),
         access: access::Publisher::default().subscribe(false, false),
         connection: agents.connect(Role::Responder, agent),
         consensus,
@@ -324,6 +329,7 @@ impl ResponderService for PushService {
             restarted,
             ticks: self.ticks.clone(),
             watches_changed: self.watches.subscribe(&caller.spiffe.id),
+            services: ServiceFeed::new(self.exposure.clone(), caller.spiffe.id.as_str().into()),
             turns: self.turns.clone(),
             lost: self.lost.clone(),
             access: self.access.subscribe(answers_proxies, challenges_blocked),

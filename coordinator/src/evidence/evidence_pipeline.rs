@@ -25,6 +25,7 @@ use crate::{
         second_owner::SecondOwner,
         standing::StandingHub,
     },
+    exposure::{self, Exposure},
     feeds::FeedSets,
     history::History,
     memory::MemoryLimit,
@@ -75,6 +76,7 @@ pub struct EvidencePipeline {
     feed_sets: FeedSets,
     /// Only the watches of the API server change it.
     pub(crate) cluster_map: watch::Sender<ClusterMap>,
+    pub(crate) exposure: watch::Receiver<Arc<Exposure>>,
     pub(crate) decoys: Arc<DecoyHub>,
     honeytokens: Arc<HoneytokenHub>,
     standing: Arc<StandingHub>,
@@ -135,6 +137,7 @@ impl EvidencePipeline {
         tokio::spawn(stop.clone().run_until_cancelled_owned(packs));
         let decoys = DecoyHub::new(consensus.clone(), agents.clone(), summaries.clone(), feed_sets.clone());
         let pipeline = Self {
+            exposure: exposure::start(cluster_map.subscribe(), &stop),
             decoys: Arc::new(decoys),
             honeytokens: HoneytokenHub::start(consensus.clone(), &stop),
             standing: StandingHub::start(consensus.clone(), agents.clone(), data_dir, &stop),
@@ -194,6 +197,7 @@ impl EvidencePipeline {
             self.standing.clone(),
             self.capture.clone(),
             self.samples.clone(),
+            (self.exposure.clone(), self.cluster_map()),
             self.memory.waiting_evidence_bytes(),
             self.metrics.clone(),
             self.stop.clone(),
@@ -208,6 +212,7 @@ impl EvidencePipeline {
             self.consensus.clone(),
             self.agents.clone(),
             self.events.clone(),
+            self.exposure.clone(),
             self.metrics.clone(),
             self.stop.clone(),
         );

@@ -13,6 +13,7 @@ mod log_changes;
 mod networks;
 mod roles;
 mod sequence;
+mod service_addresses;
 mod session;
 mod throttle;
 
@@ -30,12 +31,14 @@ use crate::{
         routing::{Ownership, Router},
         standing::StandingHub,
     },
+    exposure::Exposure,
     pipeline_metrics::PipelineMetrics,
     samples::Samples,
 };
 use credits::Credits;
 use netguard_cluster::raft::Consensus;
 use netguard_core::rate::{Rate, TokenBucket};
+use netguard_kubernetes::ClusterMap;
 use netguard_proto::{
     ingest::{CREDITS_HEADER, SensorMessage, SensorService},
     v1,
@@ -47,7 +50,7 @@ use std::{
     time::{Duration, Instant},
 };
 use throttle::ExcessThrottle;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio_stream::{StreamExt as _, wrappers::ReceiverStream};
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming, codegen::BoxStream, metadata::MetadataValue};
@@ -80,6 +83,7 @@ impl SensorIngest {
         standing: Arc<StandingHub>,
         capture: Arc<CaptureHub>,
         samples: Samples,
+        (exposure, cluster_map): (watch::Receiver<Arc<Exposure>>, watch::Receiver<ClusterMap>),
         waiting_bytes: usize,
         metrics: PipelineMetrics,
         stop: CancellationToken,
@@ -104,6 +108,8 @@ impl SensorIngest {
             standing,
             capture,
             samples,
+            exposure,
+            cluster_map,
             history_share,
             networks,
             metrics,

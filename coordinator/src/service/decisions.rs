@@ -264,7 +264,8 @@ impl ListedDecision {
         let texts = texts.map(|text| text.len() + ITEM_BYTES);
         let kinds = kinds.iter().map(|kind| kind.name().len() + ITEM_BYTES);
         let scores = score.parts.iter().map(|part| part.kind.name().len() + 2 * ITEM_BYTES);
-        DECISION_BYTES + reason.len() + texts.chain(kinds).chain(scores).sum::<usize>()
+        let services = self.decision.target.ports().map_or(0, |_| super::closed_services::MAX_NAME_BYTES);
+        DECISION_BYTES + services + reason.len() + texts.chain(kinds).chain(scores).sum::<usize>()
     }
 }
 
@@ -387,7 +388,7 @@ impl Service {
             return self.past_decisions(request).await;
         }
         let page = self.decisions(request.try_into()?).await?;
-        self.locate_list(page.into()).await
+        self.locate_list(self.with_closed_services(page.into())).await
     }
 
     /// Returns a page of decisions with what they have stopped.

@@ -189,7 +189,8 @@ impl Service {
         request: v1::ExplainRequest,
     ) -> Result<v1::Explanation, ServiceError> {
         let target = ExplainTarget::parse(&self.complete_id(&request.what).await?)?;
-        Ok(self.locate_explanation(self.explanation(target, request.brief).await.into()))
+        let explanation = self.explanation(target, request.brief).await.into();
+        Ok(self.locate_explanation(self.with_closed_endpoints(explanation)))
     }
 
     fn trace_page(&self, decision: &Decision) -> Option<String> {

@@ -1,5 +1,6 @@
 //! Gives a sensor its instructions about models and capture, and sends its samples and packets.
 
+use netguard_core::exposed::ExposedServices;
 use netguard_proto::{
     ingest::{Of, SensorMessage},
     v1,
@@ -18,6 +19,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(24 * 3_600);
 pub struct SensorLink {
     pub standing: watch::Sender<v1::StandingInstruction>,
     pub settings: watch::Sender<v1::GroupSettings>,
+    pub services: watch::Sender<ExposedServices>,
     pub learning: watch::Sender<v1::LearningInstruction>,
     /// The end of the pause of the capture. It stays when that time has passed.
     pub paused_until: watch::Sender<Option<Instant>>,

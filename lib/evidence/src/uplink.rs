@@ -416,6 +416,10 @@ impl Uplink {
                     sensor.settings.send_replace(settings);
                 }
             }
+            Some(sensor_instruction::Of::Services(services)) => match (&self.sensor, services.try_into()) {
+                (Some(sensor), Ok(services)) => drop(sensor.services.send_replace(services)),
+                _ => self.dropped.count("uplink", "invalid_instruction"),
+            },
             Some(sensor_instruction::Of::PausedFor(micros)) => {
                 if let Some(sensor) = &self.sensor {
                     sensor.pause_for(micros);
@@ -438,6 +442,7 @@ impl Uplink {
     fn hello(&mut self, identity: &Identity) -> SensorHello {
         self.log_hosts.1 = self.log_hosts.0.len();
         self.reported_conditions = self.active_conditions();
+        let services = self.sensor.as_ref().map(|it| it.services.borrow().clone()).unwrap_or_default();
         SensorHello {
             sensor_id: identity.spiffe.id.clone(),
             epoch: self.outbox.epoch,
@@ -451,6 +456,8 @@ impl Uplink {
             settled: Some(self.outbox.retained.acknowledged),
             reads_models: true,
             reads_standing: true,
+            reads_services: self.sensor.is_some(),
+            service_addresses: services.addresses().map(address_bytes).collect(),
             log_hosts: self.log_hosts.0.iter().map(|address| address_bytes(*address)).collect(),
         }
     }

@@ -97,6 +97,12 @@ impl ClusterMap {
         self.services.values()
     }
 
+    /// Whether both are snapshots between which no Service and no node has changed.
+    #[must_use]
+    pub fn shares_services_and_nodes(&self, other: &Self) -> bool {
+        self.services.ptr_eq(&other.services) && self.nodes.ptr_eq(&other.nodes)
+    }
+
     /// Returns the endpoints of a Service, exposed or not.
     pub fn endpoints<'a>(&'a self, service: &'a ObjectName) -> impl Iterator<Item = &'a EndpointSlice> {
         let from_namespace = self.slices.range(ObjectName::new(&service.namespace, "")..);

@@ -87,6 +87,7 @@ impl Agents {
                 packet_requests: mpsc::channel(1).0,
                 messages,
                 settings: Default::default(),
+                services: watch::Sender::default(),
             };
             agents.samples.push(samples);
             let updates = start_sensor(sensor, host, Some(link), None, drain).await?;

@@ -22,7 +22,7 @@ const COORDINATOR: Layers = &[
     &["feeds"],
     &["cluster_map", "content", "coordinator_metrics", "geoip", "memory", "samples", "capture"],
     &["enforcement", "past"],
-    &["events"],
+    &["events", "exposure"],
     &["redaction"],
     &["history"],
     &[

@@ -42,6 +42,7 @@ eventually "injections over HTTPS lead to a block on both nodes" effective_block
 effective_us=$(effective_block "$attacker" | jq '[.hosts[].effective_at_us] | max')
 say "it was effective on both $(((effective_us - sent_us) / 1000)) ms after the start of the third request"
 check "the attacker gets no answer at node-2" gets_no_answer "$attacker" "$direct"
+check "the block closes the other port of the Service" gets_no_answer "$attacker" "${direct%:*}:30081"
 check "the block closes no other Service" request "$attacker" "$balanced"
 eventually "the event names namespace and workload" \
     query 'select(.netguard.workloads == ["shop/storefront"])' events "$attacker" --type decision

@@ -2,7 +2,7 @@
 
 use super::{live::LiveOptions, pause::Pause};
 use crate::{content::LoadedContent, records::RecordQueue};
-use netguard_core::net::Prefix;
+use netguard_core::{exposed::ExposedServices, net::Prefix};
 use std::{net::SocketAddr, path::PathBuf};
 use tokio::sync::watch;
 
@@ -24,6 +24,8 @@ pub struct CaptureOptions {
     pub networks: Vec<Prefix>,
     /// Networks that are named to the coordinators besides, since logs show their flows.
     pub logged_networks: Vec<Prefix>,
+    /// The Kubernetes Services whose traffic passes this host.
+    pub exposed: watch::Receiver<ExposedServices>,
     pub pause: Pause,
     /// Addresses of the coordinators. TCP connections with them are left out.
     pub coordinators: watch::Receiver<Vec<SocketAddr>>,
@@ -57,6 +59,7 @@ impl CaptureOptions {
             ring_total: RING_TOTAL,
             networks: Vec::new(),
             logged_networks: Vec::new(),
+            exposed: watch::channel(ExposedServices::default()).1,
             pause: Pause::default(),
             coordinators: watch::channel(Vec::new()).1,
             recording: None,

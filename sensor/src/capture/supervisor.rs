@@ -196,6 +196,7 @@ impl Supervisor {
             self.handle_reports();
             follow_wall_clock();
             self.update_coordinators();
+            self.update_exposed();
             self.follow_payloads();
             if self.sources.pause.is_active() {
                 self.pause();
@@ -296,6 +297,18 @@ impl Supervisor {
         self.coordinators = self.sources.coordinators.borrow_and_update().as_slice().into();
         for worker in &self.workers {
             worker.send(WorkerCommand::ExcludeCoordinators(self.coordinators.clone()));
+        }
+    }
+
+    /// Sends the exposed Services to the workers and the witness, if they changed.
+    fn update_exposed(&mut self) {
+        if !self.sources.exposed.has_changed().unwrap_or(false) {
+            return;
+        }
+        let services = self.sources.exposed.borrow_and_update().clone();
+        self.workers.iter().for_each(|worker| worker.send(WorkerCommand::SetExposed(services.clone())));
+        if let Some(witness) = &self.settings.witness {
+            witness.set_exposed(services);
         }
     }
 

@@ -30,6 +30,7 @@ use crate::{
 use duplicates::DuplicateFilter;
 use netguard_core::{
     evidence::{EvidenceRecord, MonitoredAddresses},
+    exposed::ExposedServices,
     time::Timestamp,
 };
 use netguard_detect::evidence::MonitoredNetworks;
@@ -71,6 +72,7 @@ pub(super) enum WorkerCommand {
     /// All interfaces were released for a pause.
     Interrupt,
     SetMonitored(MonitoredAddresses),
+    SetExposed(ExposedServices),
     ExcludeCoordinators(Arc<[SocketAddr]>),
 }
 
@@ -253,6 +255,7 @@ impl Worker {
                     }
                     self.pipeline.set_monitored(MonitoredNetworks::Known(monitored));
                 }
+                WorkerCommand::SetExposed(services) => self.pipeline.set_exposed(services),
                 WorkerCommand::ExcludeCoordinators(coordinators) => {
                     for watched in &mut self.watched {
                         if let Err(error) = watched.source.exclude_coordinators(&coordinators) {

@@ -24,6 +24,7 @@ use container_clients::ContainerClients;
 use foldhash::quality::RandomState;
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
+    exposed::ExposedServices,
     net::{Protocol, canonical},
     subject::Subject,
     time::Timestamp,
@@ -216,15 +217,30 @@ impl Witness {
 
     /// Records a completed handshake. The flow goes from the source to this host.
     pub fn on_handshake(&self, flow: &FiveTuple, at: Timestamp) {
-        if flow.protocol != Protocol::TCP {
-            return;
+        if flow.protocol == Protocol::TCP {
+            self.add_connection(flow, self.number_of(Some(flow.destination)), at);
         }
+    }
+
+    /// Records a completed handshake with the address of a Kubernetes Service, which does not become one of this host.
+    pub(crate) fn on_service_handshake(&self, flow: &FiveTuple, at: Timestamp) {
+        if flow.protocol == Protocol::TCP {
+            self.add_connection(flow, self.number_of(None), at);
+        }
+    }
+
+    /// Sets the Services by whose node ports the connections to containers are named.
+    pub(crate) fn set_exposed(&self, services: ExposedServices) {
+        self.containers.set_exposed(services);
+    }
+
+    fn add_connection(&self, flow: &FiveTuple, address: u8, at: Timestamp) {
         let (source, now) = (self.digest(flow.source), seconds(at));
         let entry = Entry {
             source_port: flow.source_port,
             port: flow.destination_port,
             at: now,
-            address: self.number_of(flow.destination),
+            address,
             counted: 0,
             is_accepted: false,
             has_only_keys: false,
@@ -468,9 +484,10 @@ impl Witness {
 
     /// Returns the number of an address of this host. If there are too many, returns the number that stands for no
     /// address.
-    fn number_of(&self, address: IpAddr) -> u8 {
-        let is_same = |known: &OnceLock<IpAddr>| *known.get_or_init(|| address) == address;
-        let number = self.addresses.iter().position(is_same).unwrap_or(MAX_ADDRESSES);
+    fn number_of(&self, address: Option<IpAddr>) -> u8 {
+        let position =
+            |address| self.addresses.iter().position(|known| *known.get_or_init(|| address) == address);
+        let number = address.and_then(position).unwrap_or(MAX_ADDRESSES);
         u8::try_from(number).unwrap_or(u8::MAX)
     }
 

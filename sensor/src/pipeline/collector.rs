@@ -95,6 +95,7 @@ impl Collector {
     pub(super) fn with_standing(&self, mut records: Vec<EvidenceRecord>) -> Vec<EvidenceRecord> {
         self.evidence.mark_intermediaries(&mut records);
         self.witness.iter().for_each(|witness| witness.stamp(&mut records));
+        records.iter_mut().for_each(|record| self.evidence.exposed().translate_ports(record));
         records
     }
 }
@@ -120,15 +121,17 @@ impl Sink for Collector {
                 self.sip.on_tls();
             }
         }
-        if let (Some(witness), FlowEvent::Handshake) = (&self.witness, &observation.event)
-            && self.evidence.is_monitored(observation.flow.destination)
-        {
-            witness.on_handshake(&observation.flow, observation.at);
+        if let (Some(witness), FlowEvent::Handshake) = (&self.witness, &observation.event) {
+            if self.evidence.is_monitored(observation.flow.destination) {
+                witness.on_handshake(&observation.flow, observation.at);
+            } else if self.evidence.serves(&observation.flow) {
+                witness.on_service_handshake(&observation.flow, observation.at);
+            }
         }
         if let (Some(witness), FlowEvent::Ended(session)) = (&self.witness, &observation.event)
             && session.source_bytes > 0
             && session.service_bytes > 0
-            && self.evidence.is_monitored(observation.flow.destination)
+            && self.evidence.serves(&observation.flow)
         {
             witness.services.add_served(&observation.flow, session, observation.at);
         }
@@ -169,7 +172,7 @@ impl Sink for Collector {
         }
         if let (Some(witness), FlowEvent::Ended(mut session)) = (&self.witness, observation.event)
             && witness.is_ssh_port(observation.flow.destination_port)
-            && self.evidence.is_monitored(observation.flow.destination)
+            && self.evidence.serves(&observation.flow)
         {
             session.activity.service = Some(ApplicationProtocol::Ssh);
             return self.evidence.observe(&Observation { event: FlowEvent::Ended(session), ..*observation });
@@ -213,7 +216,7 @@ impl Sink for Collector {
         meter.on_flow(summary, evidence);
         if let Some(witness) = witness
             && summary.flow.protocol == Protocol::UDP
-            && evidence.is_monitored(summary.flow.destination)
+            && evidence.serves(&summary.flow)
         {
             let (received, sent) = (summary.to_server.payload, summary.to_client.payload);
             witness.on_datagrams(&summary.flow, received, sent, summary.end);

@@ -78,7 +78,7 @@ impl ProxiedRequests {
     fn report(&self, flow: &FiveTuple, evidence: &Accumulator) {
         // This host may be a proxy itself.
         let is_other = self.witness.as_ref().is_some_and(|witness| !witness.is_own(flow.source));
-        if is_other && evidence.is_monitored(flow.destination) {
+        if is_other && evidence.serves(flow) {
             self.proxies.report_in_packets(flow.source);
         }
     }

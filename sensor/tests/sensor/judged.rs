@@ -19,6 +19,7 @@ mod patient_logins;
 mod protocols;
 mod scans;
 mod scene;
+mod services;
 mod signs;
 mod slow_http;
 mod spoofed;

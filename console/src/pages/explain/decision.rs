@@ -110,6 +110,7 @@ fn facts(explained: &ExplainedDecision, now: Moment) -> Markup {
     html! {
         dl {
             dt { "About" } dd { (text(&decision.target_text())) }
+            @if !decision.closed_endpoints.is_empty() { dt { "Closes" } dd { (text(&decision.closed_endpoints.join(", "))) } }
             dt { "Decided" } dd { (now.minute(decision.created_at_us)) ", " (now.since(decision.created_at_us)) }
             @if explained.active { dt { "Ends" } dd { (now.until(decision.expires_at_us)) } }
             @if decision.simulated && !explained.because.is_empty() { dt { "Why simulated" } dd { (prose(&explained.because)) } }

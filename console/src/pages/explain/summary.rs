@@ -5,7 +5,7 @@ use crate::{
     untrusted::text,
 };
 use maud::{Markup, html};
-use netguard_core::{alert::capitalised, decision::only_at};
+use netguard_core::alert::capitalised;
 use netguard_proto::json::{Decision, ExplainedDecision, Explanation};
 
 /// Says what led to the decision that the page shows, or that nothing did.
@@ -38,7 +38,7 @@ pub(super) fn effect(explained: &ExplainedDecision, now: Moment) -> Markup {
         @if decision.simulated {
             "Nothing is stopped: the " (decision.verb) " is simulated"
         } @else {
-            (capitalised(decision.past_verb())) (text(&only_at(decision.ports.as_ref())))
+            (capitalised(decision.past_verb())) (text(&decision.scope_text()))
             @if explained.hosts.is_empty() { ", although no host enforces decisions yet," }
             @else { " on " (count(effective)) " of " (counted(all, "host")) }
             @if decision.held_by_rollout > 0 { ", its canaries," }

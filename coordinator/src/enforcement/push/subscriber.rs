@@ -7,9 +7,9 @@ use super::{
     ticks::Tick,
     turns::{Outbound, Turns, in_turn, wait_for_turn},
 };
-use crate::{enforcement::agents::Connection, pipeline_metrics::PipelineMetrics};
+use crate::{enforcement::agents::Connection, exposure::ServiceFeed, pipeline_metrics::PipelineMetrics};
 use netguard_cluster::raft::{ClusterView, Consensus, RevisionChanges};
-use netguard_core::trace::TraceParent;
+use netguard_core::{exposed::ExposedServices, trace::TraceParent};
 use netguard_daemon::telemetry::{LateSpan, SpanKind};
 use netguard_ledger::Ledger;
 use netguard_proto::{
@@ -52,6 +52,7 @@ pub(super) struct Subscriber {
     pub(super) lost: super::lost_revisions::LostRevisions,
     pub(super) access: super::access::AccessFeed,
     pub(super) watches_changed: Arc<tokio::sync::Notify>,
+    pub(super) services: ServiceFeed,
 }
 
 impl Subscriber {
@@ -76,6 +77,7 @@ impl Subscriber {
     async fn push(&self, mut feed: Feed) -> Result<(), Option<Status>> {
         let mut ticks = self.ticks.clone();
         let mut access = self.access.clone();
+        let mut services = self.services.clone();
         let mut addresses = self.consensus.cluster().borrow().agent_addresses();
         let mut digest_due = pin!(sleep(DIGEST_INTERVAL));
         let (mut behind_until, mut next_turn) = (None, None);
@@ -116,6 +118,7 @@ impl Subscriber {
                         push::Of::Digest(digest.into()),
                         time,
                         access.next(self.connection.id()),
+                        services.take(),
                     ))
                     .await?;
                     digest_due
@@ -129,6 +132,7 @@ impl Subscriber {
                         () = &mut digest_due => feed.request_digest(),
                         () = self.watches_changed.notified() => feed.request_digest(),
                         () = access.changed() => feed.request_digest(),
+                        () = services.changed() => feed.request_digest(),
                         () = self.wait_for_other_coordinators(&mut addresses) => feed.request_digest(),
                     }
                 }
@@ -287,7 +291,7 @@ impl Subscriber {
 
     /// Sends one message, with the cluster time by which the responder's decisions expire after it.
     async fn send(&self, of: push::Of, time: Option<v1::ClusterTime>) -> Result<(), Option<Status>> {
-        self.send_with(of, time, None).await
+        self.send_with(of, time, None, None).await
     }
 
     async fn send_with(
@@ -295,6 +299,7 @@ impl Subscriber {
         of: push::Of,
         time: Option<v1::ClusterTime>,
         access: Option<Box<v1::AccessSettings>>,
+        services: Option<ExposedServices>,
     ) -> Result<(), Option<Status>> {
         let (coordinators, watches) = match &of {
             push::Of::Digest(_) => (
@@ -309,6 +314,7 @@ impl Subscriber {
         let message = v1::Push {
             reasons,
             access: access.map(|it| *it),
+            services: services.as_ref().map(Into::into),
             of: Some(of),
             time,
             coordinators,

@@ -1,6 +1,6 @@
 //! Filters a sensor's batches: keeps the records about its own networks, and corrects their times.
 
-use super::clock::ClockOffset;
+use super::{clock::ClockOffset, service_addresses::ServiceAddresses};
 use netguard_core::{evidence::EvidenceRecord, net::Prefix, subject::Subject, time::Timestamp};
 use netguard_ledger::SensorLocation;
 use netguard_proto::convert::{Batch, FlowWindow, Hello};
@@ -24,6 +24,7 @@ pub(super) struct BatchFilter {
     networks: Vec<Prefix>,
     /// The networks that are accepted for the sensor; `None`: all that it names.
     accepted: Option<SensorLocation>,
+    services: Option<ServiceAddresses>,
     reported_offset: ClockOffset,
 }
 
@@ -52,7 +53,7 @@ impl BatchFilter {
         }
         let log_hosts = hello.log_hosts.iter().copied().map(Prefix::host);
         let networks = hello.networks.iter().copied().chain(log_hosts).collect();
-        Ok(Self { networks, accepted: None, reported_offset: ClockOffset::Within })
+        Ok(Self { networks, accepted: None, services: None, reported_offset: ClockOffset::Within })
     }
 
     /// Replaces the accepted networks. Only records about these pass the filter.
@@ -60,7 +61,22 @@ impl BatchFilter {
         self.accepted = Some(place);
     }
 
+    /// Lets records about the addresses of Kubernetes Services pass too.
+    pub(super) fn set_services(&mut self, services: ServiceAddresses) {
+        self.services = Some(services);
+    }
+
     fn is_accepted(&self, address: IpAddr) -> bool {
+        self.is_own(address) || self.services.as_ref().is_some_and(|services| services.is_accepted(address))
+    }
+
+    /// Whether a record is accepted only because a Service names an address that a pod has called.
+    fn is_call_of_pod(&self, record: &EvidenceRecord, now: Timestamp) -> bool {
+        self.services.as_ref().is_some_and(|services| services.is_about_pod(record, now))
+            && !concerns_only(record, |address| self.is_own(address))
+    }
+
+    fn is_own(&self, address: IpAddr) -> bool {
         match &self.accepted {
             Some(place) => place.contains(address),
             None => self.is_named(address),
@@ -92,13 +108,17 @@ impl BatchFilter {
         records.retain(|record| {
             let is_accepted = concerns_only(record, |address| self.is_accepted(address));
             if !is_accepted
-                && concerns_only(record, |address| self.is_accepted(address) || self.is_named(address))
+                && concerns_only(record, |address| {
+                    self.is_accepted(address)
+                        || self.is_named(address)
+                        || self.services.as_ref().is_some_and(|services| services.is_named(address))
+                })
             {
                 unconfirmed += 1;
             } else if !is_accepted {
                 foreign += 1;
             }
-            is_accepted
+            is_accepted && !self.is_call_of_pod(record, now)
         });
         for record in &mut records {
             offset.correct_record(record, now);
@@ -253,6 +273,43 @@ mod tests {
             (0, 0, 1),
             "nothing else is accepted"
         );
+    }
+
+    #[test]
+    fn only_a_node_reports_about_the_addresses_of_services_and_not_about_the_calls_of_pods() {
+        use crate::exposure::{
+            Exposure,
+            tests::{BALANCER, balanced, map_of},
+        };
+        use tokio::sync::watch;
+
+        let (client, pod) = ("198.51.100.7", "10.244.1.5");
+        let mut map = map_of([balanced("shop", BALANCER, &[(443, 30_443)])]);
+        map.add_pod(
+            netguard_kubernetes::Pod { addresses: vec![pod.parse().unwrap()], ..Default::default() },
+            NOW,
+        );
+        let current = Exposure::default().next(&map);
+        let filtered = |exposure: &Exposure, sensor: &str, source: &str, destination: &str| {
+            let named = netguard_proto::v1::SensorHello {
+                service_addresses: vec![vec![203, 0, 113, 81]],
+                ..Default::default()
+            };
+            let (exposure, map) = (watch::channel(exposure.clone().into()).1, watch::channel(map.clone()).1);
+            let mut filter = BatchFilter::from_hello(&hello(&["10.1.0.0/16"]), "s1").unwrap();
+            filter.set_services(ServiceAddresses::new(sensor.into(), &named, exposure, map));
+            let mut batch = batch(&[Subject::Source(source.parse().unwrap())]);
+            batch.records[0].destinations = vec![destination.parse().unwrap()];
+            let filtered = filter.filter(&mut batch, NOW);
+            (filtered.records.len(), filtered.unconfirmed, filtered.foreign)
+        };
+        assert_eq!(filtered(&current, "node-1", client, BALANCER), (1, 0, 0));
+        assert_eq!(filtered(&current, "web-1", client, BALANCER), (0, 0, 1));
+        assert_eq!(filtered(&current, "node-1", pod, BALANCER), (0, 0, 0));
+        assert_eq!(filtered(&current, "node-1", pod, "10.1.0.1"), (1, 0, 0));
+        // Neither a deleted Service nor a coordinator without a map may get the sensor quarantined.
+        assert_eq!(filtered(&current.next(&map_of([])), "node-1", client, BALANCER), (1, 0, 0));
+        assert_eq!(filtered(&Exposure::default(), "node-1", client, "203.0.113.81"), (0, 1, 0));
     }
 
     #[test]

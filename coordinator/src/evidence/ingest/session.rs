@@ -31,6 +31,7 @@ use crate::{
         routing::{Ownership, Router},
         standing::StandingHub,
     },
+    exposure::Exposure,
     pipeline_metrics::PipelineMetrics,
     samples::Samples,
 };
@@ -47,6 +48,7 @@ use netguard_core::{
     identity::Role,
     rate::TokenBucket,
 };
+use netguard_kubernetes::ClusterMap;
 use netguard_proto::{
     convert::{ContentReport, LogReport, decoy_report, evidence_totals},
     ingest::{Of, SensorMessage},
@@ -82,6 +84,8 @@ pub(super) struct IngestState {
     pub(super) standing: Arc<StandingHub>,
     pub(super) capture: Arc<CaptureHub>,
     pub(super) samples: Samples,
+    pub(super) exposure: watch::Receiver<Arc<Exposure>>,
+    pub(super) cluster_map: watch::Receiver<ClusterMap>,
     /// The bytes that decoys may still add to the history, if that is on a disk.
     pub(super) history_share: Option<Mutex<TokenBucket>>,
     pub(super) networks: AcceptedNetworks,

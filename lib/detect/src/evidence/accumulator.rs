@@ -12,6 +12,7 @@ use crate::{
 };
 use netguard_core::{
     decision::Proof,
+    exposed::ExposedServices,
     net::{Protocol, address_from_number, address_to_number},
     subject::Subject,
     time::Timestamp,
@@ -20,6 +21,7 @@ use std::{net::IpAddr, sync::Arc, time::Duration};
 
 mod arp_searches;
 mod directions;
+mod exposed;
 mod flush;
 mod fragments;
 mod high_ports;
@@ -90,6 +92,7 @@ const TRACEROUTE_PORTS: std::ops::RangeInclusive<u16> = 33_434..=33_534;
 #[derive(Debug)]
 pub struct Accumulator {
     monitored: MonitoredIndex,
+    exposed: ExposedServices,
     limits: EvidenceLimits,
     /// Keyed by addresses as numbers, which are compared in a few steps.
     sources: LaneTable<u128, SourceState, 2>,
@@ -129,6 +132,7 @@ impl Accumulator {
         let claims = ArpClaims::new(limits.retention, seed);
         Self {
             monitored: MonitoredIndex::new(&own),
+            exposed: ExposedServices::default(),
             pool: Vec::with_capacity(SPARE_RECORDS),
             limits,
             sources: LaneTable::new(seed),
@@ -172,8 +176,13 @@ impl Accumulator {
     pub fn set_monitored(&mut self, own: MonitoredNetworks) {
         self.count_services();
         self.monitored = MonitoredIndex::new(&own);
+        self.mark_monitored_services();
+    }
+
+    fn mark_monitored_services(&mut self) {
         for (service, state) in self.services.iter_mut() {
-            state.is_monitored = self.monitored.is_monitored(service.address);
+            state.is_monitored =
+                self.monitored.is_monitored(service.address) || self.exposed.has_address(service.address);
         }
     }
 
@@ -311,7 +320,8 @@ impl Accumulator {
     }
 
     fn is_evidence(&self, flow: &FiveTuple) -> bool {
-        self.monitored.is_target(flow.destination) && self.monitored.is_source(flow.source)
+        (self.monitored.is_target(flow.destination) || self.exposed.has_address(flow.destination))
+            && self.monitored.is_source(flow.source)
     }
 
     /// Counts facts that are no evidence by themselves, if the source is already known.

@@ -72,6 +72,7 @@ async fn samples_wait_for_a_coordinator_that_reads_them_and_a_pause_lasts_at_mos
         packet_requests: mpsc::channel(1).0,
         messages,
         settings: Default::default(),
+        services: watch::Sender::default(),
     };
     let sample = sensor_message::Of::Samples(Samples { batch: vec![1] });
     samples.send(sample.clone()).await.unwrap();

@@ -66,6 +66,7 @@ impl Host {
                 packet_requests: mpsc::channel(1).0,
                 messages: outgoing,
                 settings: Default::default(),
+                services: watch::Sender::default(),
             }),
         };
         let monitored = MonitoredAddresses {

@@ -82,6 +82,7 @@ pub(super) fn start(
             packet_requests: mpsc::channel(1).0,
             messages: mpsc::channel(1).1,
             settings: Default::default(),
+            services: watch::Sender::default(),
         }),
     };
     let (endpoints, (updates, received)) = (producer.endpoints().for_short_calls(), mpsc::channel(16));

@@ -11,6 +11,7 @@ use crate::{
 };
 use foldhash::quality::RandomState;
 use netguard_core::{
+    exposed::ExposedServices,
     net::{canonical, test_clients},
     time::Timestamp,
 };
@@ -50,6 +51,7 @@ pub(in crate::logs) struct ContainerClients {
     open: OnceLock<Open>,
     /// The indexes of the watched interfaces. The lock also keeps a SYN ahead of its answer.
     watched: Mutex<Vec<u32>>,
+    exposed: Mutex<ExposedServices>,
 }
 
 /// The words in both tables are a time in milliseconds, followed by 16 bits for the port that the client connected to.
@@ -69,6 +71,7 @@ impl ContainerClients {
             hasher: RandomState::default(),
             open: OnceLock::new(),
             watched: Mutex::default(),
+            exposed: Mutex::default(),
         }
     }
 
@@ -95,6 +98,10 @@ impl ContainerClients {
             watched.map(|found| found.index).collect();
     }
 
+    pub(super) fn set_exposed(&self, services: ExposedServices) {
+        *self.exposed.lock().unwrap_or_else(PoisonError::into_inner) = services;
+    }
+
     /// Reads the waiting packets. Afterwards the connection of each line that was written so far is known.
     pub(in crate::logs) fn update(&self, now: Timestamp) {
         let Some(open) = self.open.get() else { return };
@@ -111,7 +118,9 @@ impl ContainerClients {
         }
         if !tcp.flags.has(TcpFlags::ACK) {
             if is_watched || test_clients::contains(header.source) {
-                let word = (now.as_micros() / 1_000) << 16 | u64::from(tcp.destination_port);
+                let exposed = self.exposed.lock().unwrap_or_else(PoisonError::into_inner);
+                let port = exposed.counted_port(header.destination, tcp.destination_port);
+                let word = (now.as_micros() / 1_000) << 16 | u64::from(port);
                 // With TCP Fast Open, the answer may acknowledge the payload too.
                 for length in [0, tcp.payload_length] {
                     let expected = tcp.sequence.wrapping_add(1).wrapping_add(length);

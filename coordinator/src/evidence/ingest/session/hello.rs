@@ -4,7 +4,7 @@ use super::{
     EventLimits, IngestState, Outbound, SensorSession,
     acknowledgements::acknowledge,
     describe_connection,
-    instructions::{request_resends, run_all, send_changes, send_decoy_instructions},
+    instructions::{request_resends, run_all, send_changes, send_decoy_instructions, send_services},
     losses::UnreportedLosses,
     outcomes::Outcomes,
     window::PendingWindow,
@@ -21,8 +21,10 @@ use crate::{
             log_changes::LogChanges,
             networks::NamedNetworks,
             sequence::BatchSequence,
+            service_addresses::ServiceAddresses,
         },
     },
+    exposure::ServiceFeed,
 };
 use netguard_core::{event::AgentEvent, identity::Role, net::canonical};
 use netguard_daemon::BoxFuture;
@@ -54,7 +56,9 @@ pub(super) async fn open_session(
     let Some(Of::Hello(hello)) = first.and_then(|message| message.of) else {
         return Err(Status::invalid_argument("the first message must be the hello"));
     };
-    let settled = hello.settled;
+    let (settled, reads_services) = (hello.settled, hello.reads_services);
+    let (exposure, map) = (shared.exposure.clone(), shared.cluster_map.clone());
+    let services = ServiceAddresses::new(caller.spiffe.id.as_str().into(), &hello, exposure, map);
     let mut hello = Hello::try_from(hello)?;
     if caller.certificate.is_renamed {
         hello.sensor_id.clone_from(&caller.spiffe.id);
@@ -125,6 +129,11 @@ pub(super) async fn open_session(
             outbound.clone(),
         )));
         instructions.push(Box::pin(shared.capture.clone().send_pauses(sensor.clone(), outbound.clone())));
+    }
+    if is_sensor && reads_services {
+        let feed = ServiceFeed::new(shared.exposure.clone(), sensor.clone());
+        instructions.push(Box::pin(send_services(feed, outbound.clone())));
+        filter.set_services(services);
     }
     let own = ReportedNetworks {
         networks: hello.networks.into_iter().collect(),

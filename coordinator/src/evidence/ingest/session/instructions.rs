@@ -1,7 +1,10 @@
 //! Instructions to a sensor that do not depend on its messages.
 
 use super::{IngestState, Outbound};
-use crate::evidence::decoys::{DecoyHub, REFRESH_INTERVAL};
+use crate::{
+    evidence::decoys::{DecoyHub, REFRESH_INTERVAL},
+    exposure::ServiceFeed,
+};
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use netguard_core::net::AddressSet;
 use netguard_daemon::BoxFuture;
@@ -51,6 +54,16 @@ pub(super) async fn send_changes<T: Clone>(
     value.mark_changed();
     while value.changed().await.is_ok() {
         send(&outbound, || instruction(value.borrow_and_update().clone())).await;
+    }
+}
+
+/// Sends a sensor the exposed Services once they are known, and after each change.
+pub(super) async fn send_services(mut feed: ServiceFeed, outbound: Outbound) {
+    loop {
+        feed.changed().await;
+        if let Some(services) = feed.take() {
+            send(&outbound, || Of::Services((&services).into())).await;
+        }
     }
 }
 

@@ -112,7 +112,7 @@ impl Accumulator {
             }
             _ => ours.1 == DHCP_SERVER && self.monitored.is_group_address(host),
         };
-        let host = if self.monitored.roles(host).1 { Some(host) } else { self.monitored.all_hosts(host) };
+        let host = if self.receives(from, host) { Some(host) } else { self.monitored.all_hosts(host) };
         let needs_other_direction = flow.protocol != Protocol::TCP
             && matches!(
                 kind,
@@ -137,7 +137,7 @@ impl Accumulator {
 
     /// Counts a first datagram from outside.
     pub(super) fn observe_first_datagram(&mut self, first: &FlowStart) {
-        let (_, is_ours) = self.monitored.roles(first.destination);
+        let is_ours = self.receives(first.source, first.destination);
         if is_ours {
             if self.directions.counts_datagram(first.at) {
                 let to = ServiceKey::new(first.destination, first.protocol, first.port);
@@ -162,7 +162,7 @@ impl Accumulator {
     #[inline]
     pub(super) fn credit_connection(&mut self, host: IpAddr) {
         let host = address_to_number(host);
-        if self.monitored.roles(host).1 {
+        if self.serves_number(host) {
             self.hosts.credit_connection(host);
         }
     }

@@ -213,7 +213,7 @@ impl Accumulator {
     /// Counts a sampled packet for its host, for the host's service, or for both at once.
     pub fn add_load_sample(&mut self, header: &Header, of_host: bool, of_service: bool) {
         let host = address_to_number(header.destination);
-        let (_, is_ours) = self.monitored.roles(host);
+        let is_ours = self.receives(address_to_number(header.source), host);
         let bytes = Self::PACKETS_PER_SAMPLE * u64::from(header.ip_length);
         let Some(load) = is_ours.then(|| self.loads.host_mut(host, self.limits.max_services)).flatten()
         else {
@@ -260,7 +260,7 @@ impl Accumulator {
     /// Adds SYNs, flows and handshakes to the load of a host and its service.
     #[cold]
     fn count_start(&mut self, first: &FlowStart, (syns, flows, handshakes): (u64, u64, u64)) {
-        if !self.monitored.roles(first.destination).1 {
+        if !self.receives(first.source, first.destination) {
             return;
         }
         let Some(load) = self.loads.host_mut(first.destination, self.limits.max_services) else { return };

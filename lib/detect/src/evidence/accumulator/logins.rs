@@ -29,7 +29,7 @@ impl Accumulator {
             return false;
         }
         let account = AccountName::of(login.user.bytes());
-        let has_standing = self.logged_logins.is_some() && self.is_monitored(flow.destination);
+        let has_standing = self.logged_logins.is_some() && self.serves(flow);
         let service = match account_service(Some(login.service), flow.destination_port) {
             Some(service)
                 if has_standing

@@ -179,7 +179,7 @@ impl Accumulator {
         let slot = match self.services.keys.find_tagged(event.tag, &event.key) {
             Some(slot) => slot,
             // An answer or a handshake follows a SYN; if that is unknown, the service was dropped.
-            None if event.step != ConnectionStep::Syn || !self.monitored.roles(event.key.address).1 => return,
+            None if event.step != ConnectionStep::Syn || !self.serves_number(event.key.address) => return,
             None => self.new_service(event.key, event.at),
         };
         let Some(state) = self.services.get_mut(slot) else { return };

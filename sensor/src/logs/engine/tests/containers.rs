@@ -202,3 +202,17 @@ fn a_mail_server_in_a_pod_has_only_its_own_clients_blocked() {
     }
     assert_eq!(node.scene.decisions(), blocked(ATTACKER));
 }
+
+#[test]
+fn a_connection_through_a_load_balancer_counts_at_its_node_port() {
+    use netguard_core::exposed::{ExposedService, ExposedServices};
+
+    let Some(node) = Node::new() else { return };
+    let witness = &node.scene.witness;
+    let service = ExposedService::balanced("shop/site", &["192.0.2.1".parse().unwrap()], &[(30_001, 31_443)]);
+    witness.set_exposed(ExposedServices::new(vec![service]));
+    node.connect(ATTACKER, 1);
+    witness.containers.update(now());
+    let client = crate::logs::witness::Peer::Client(ATTACKER.parse().unwrap());
+    assert_eq!(witness.containers.port_of(&pod(1), client, now()), Some(31_443));
+}
