@@ -30,8 +30,6 @@ pub(crate) const SERVICES_FILE: &str = "exposed-services";
 pub(crate) const WITHHELD_FILE: &str = "withheld-rules";
 /// Name of the file that serves as a mark.
 const OFF_FILE: &str = "off";
-/// Directory for marks that a reboot removes.
-pub const RUN_DIR: &str = "/run/netguard";
 
 /// Sets, removes and checks the marks.
 #[derive(Debug)]
