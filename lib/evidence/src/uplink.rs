@@ -421,6 +421,10 @@ impl Uplink {
                     sensor.is_node.send_replace(is_node);
                 }
             }
+            Some(sensor_instruction::Of::Services(services)) => match (&self.sensor, services.try_into()) {
+                (Some(sensor), Ok(services)) => drop(sensor.services.send_replace(services)),
+                _ => self.dropped.count("uplink", "invalid_instruction"),
+            },
             Some(sensor_instruction::Of::PausedFor(micros)) => {
                 if let Some(sensor) = &self.sensor {
                     sensor.pause_for(micros);
@@ -443,6 +447,7 @@ impl Uplink {
     fn hello(&mut self, identity: &Identity) -> SensorHello {
         self.log_hosts.1 = self.log_hosts.0.len();
         self.reported_conditions = self.active_conditions();
+        let services = self.sensor.as_ref().map(|it| it.services.borrow().clone()).unwrap_or_default();
         SensorHello {
             sensor_id: identity.spiffe.id.clone(),
             epoch: self.outbox.epoch,
@@ -456,6 +461,8 @@ impl Uplink {
             settled: Some(self.outbox.retained.acknowledged),
             reads_models: true,
             reads_standing: true,
+            reads_services: self.sensor.is_some(),
+            service_addresses: services.addresses().map(address_bytes).collect(),
             log_hosts: self.log_hosts.0.iter().map(|address| address_bytes(*address)).collect(),
         }
     }
