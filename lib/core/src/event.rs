@@ -98,7 +98,7 @@ events! {
         "The score of a source or service has reached `warn_score`; there is no decision yet.",
     Detection(DetectionEvent) = "detection"
         "An account, a host or a network behaves suspiciously. No firewall can act on these, so nothing was decided; `seen_from` \
-         names addresses that took part.",
+         names addresses that took part, and `pod` a pod that attacks.",
     DecoySession(Box<DecoySessionEvent>) = "decoy_session"
         "A client used a decoy, and chose the texts in this event. A later event with the same `session` replaces it.",
     DecoyPort(DecoyPortEvent) = "decoy_port"

@@ -25,10 +25,8 @@ impl NodeFailures {
         let new = || Failures { first_at: now, ..Failures::default() };
         let failures = Arc::make_mut(&mut self.0).entry(node).or_insert_with(new);
         let before = failures.endpoints.count();
-        if before < CONFIRMING {
-            failures.endpoints.merge(endpoints);
-        }
-        if before >= CONFIRMING || failures.endpoints.count() > before {
+        failures.endpoints.merge(endpoints);
+        if failures.endpoints.count() > before {
             failures.last_at = now;
         }
     }

@@ -10,6 +10,7 @@ mod failure;
 mod large_fleet;
 mod logs;
 mod owners;
+mod pods;
 mod quotas;
 mod rollouts;
 mod summaries;

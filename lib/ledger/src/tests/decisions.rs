@@ -358,6 +358,18 @@ fn decisions_about_a_returning_source_last_longer_until_a_quiet_week() {
 }
 
 #[test]
+fn the_blocks_of_pods_do_not_lengthen_those_of_later_owners_of_their_address() {
+    let mut test = TestLedger::in_version(8);
+    for id in 1..=4 {
+        let kinds = vec![Kind::PortScan, Kind::Compromised];
+        let decision = test.decided(propose(Decision { kinds, ..proposal(id, "10.244.1.7") }));
+        assert_eq!(decision.expires_at.since(decision.created_at).as_secs(), 3_600);
+        test.now += 3_601;
+        test.accepted(Command::Expire);
+    }
+}
+
+#[test]
 fn decisions_that_overlap_a_prefix_are_found_by_their_targets() {
     let mut test = TestLedger::new();
     for (id, prefix) in

@@ -122,6 +122,8 @@ pub(super) async fn open_session(
             sensor_instruction::Of::Standing,
             outbound.clone(),
         )));
+        let map = shared.cluster_map.clone();
+        instructions.push(Box::pin(super::instructions::announce_node(map, sensor.clone(), outbound.clone())));
         let learning = shared.samples.instruction();
         instructions.push(Box::pin(send_changes(
             learning,

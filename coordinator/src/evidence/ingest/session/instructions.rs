@@ -8,12 +8,15 @@ use crate::{
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use netguard_core::net::AddressSet;
 use netguard_daemon::BoxFuture;
+use netguard_kubernetes::ClusterMap;
 use netguard_proto::v1::{self, sensor_instruction::Of};
 use std::{future::pending, sync::Arc, time::Duration};
 use tokio::sync::watch;
 
 /// How often the attacked ports are computed while a decoy is connected.
 const SURVEY_INTERVAL: Duration = Duration::from_secs(60);
+/// The shortest time between two checks whether a host has become a node.
+const NODE_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Sends an instruction, which is made once the stream has space. If the sensor has gone, its session ends.
 pub(super) async fn send(outbound: &Outbound, instruction: impl FnOnce() -> Of) {
@@ -65,6 +68,18 @@ pub(super) async fn send_services(mut feed: ServiceFeed, outbound: Outbound) {
             send(&outbound, || Of::Services((&services).into())).await;
         }
     }
+}
+
+/// Notifies a sensor once its host is a node of Kubernetes.
+pub(super) async fn announce_node(mut map: watch::Receiver<ClusterMap>, sensor: Arc<str>, outbound: Outbound) {
+    while !map.borrow_and_update().has_node(&sensor) {
+        if map.changed().await.is_err() {
+            return;
+        }
+        // The sensors of other hosts must not wake with every change of a pod.
+        tokio::time::sleep(NODE_CHECK_INTERVAL).await;
+    }
+    send(&outbound, || Of::IsNode(true)).await;
 }
 
 /// Sends a decoy its instruction, now and after each change. The first one does not wait for other coordinators.
