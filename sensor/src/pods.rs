@@ -93,7 +93,8 @@ impl PodWatch {
                 continue;
             }
             checked_at = Instant::now();
-            let has_new = self.traffic.attempts().scans.interfaces().any(|it| !links.of_pods.contains_key(&it));
+            let has_new =
+                self.traffic.attempts().scans.interfaces().any(|it| !links.of_pods.contains_key(&it));
             if has_new || looked_up_at.elapsed() >= LOOK_UP_EVERY {
                 links = self.look_up_links(&socket, &links)?;
                 looked_up_at = Instant::now();

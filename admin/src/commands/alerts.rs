@@ -1,6 +1,5 @@
 //! `alerts`: lists and handles the problems that people are notified of.
 
-use netguard_core::pod::PodName;
 use super::change;
 use crate::{
     Failure,
@@ -12,6 +11,7 @@ use crate::{
 use clap::ValueEnum as _;
 use netguard_client::progress::Progress;
 use netguard_core::alert::Problem;
+use netguard_core::pod::PodName;
 use netguard_proto::{
     json::{Alert, AlertDetails, Alerts, ChannelNotice, Channels, Silences, WriteResult},
     report::REPORT_PREFIX,

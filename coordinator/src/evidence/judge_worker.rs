@@ -47,7 +47,10 @@ use netguard_kubernetes::{ClusterMap, PodEvents};
 use netguard_proto::{peer::ExplainSubjectResponse, v1};
 use pod_scans::PodScans;
 use proposals::ProposalQueue;
-use std::{sync::{Arc, OnceLock}, time::Duration};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 

@@ -70,7 +70,10 @@ fn lifts(ledger: &Ledger, map: &ClusterMap, now: Timestamp) -> Vec<Command> {
     for (reason, id) in ended.take(MAX_UNBLOCK) {
         by_reason.entry(reason).or_default().push(id);
     }
-    by_reason.into_iter().map(|(reason, ids)| Command::UnblockDecisions { ids, reason: reason.to_owned() }).collect()
+    by_reason
+        .into_iter()
+        .map(|(reason, ids)| Command::UnblockDecisions { ids, reason: reason.to_owned() })
+        .collect()
 }
 
 /// Runs in every coordinator, and acts in the leader once its map is complete.

@@ -143,7 +143,8 @@ impl ExplainTarget {
             }
             // The subject of a pod is its name.
             (Self::Source(prefix), Subject::Host(name)) => {
-                PodName::parse(name.as_str()).is_some() && detection.sources.iter().any(|it| prefix.contains(*it))
+                PodName::parse(name.as_str()).is_some()
+                    && detection.sources.iter().any(|it| prefix.contains(*it))
             }
             (Self::Named(subject), detected) => subject == detected,
             (Self::Source(prefix), Subject::Network(network)) => network.overlaps(prefix),

@@ -43,7 +43,11 @@ impl PodName {
 impl fmt::Display for PodName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { namespace, workload, name } = self;
-        if workload == name { write!(f, "{namespace}/{name}") } else { write!(f, "{namespace}/{workload}/{name}") }
+        if workload == name {
+            write!(f, "{namespace}/{name}")
+        } else {
+            write!(f, "{namespace}/{workload}/{name}")
+        }
     }
 }
 
@@ -53,7 +57,9 @@ mod tests {
 
     #[test]
     fn names_of_pods_are_read_back_and_those_of_hosts_are_none() {
-        for (text, workload) in [("shop/storefront/storefront-7d9f8-x2x4z", "storefront"), ("shop/debug", "debug")] {
+        for (text, workload) in
+            [("shop/storefront/storefront-7d9f8-x2x4z", "storefront"), ("shop/debug", "debug")]
+        {
             let pod = PodName::parse(text).unwrap();
             assert_eq!((pod.namespace.as_str(), pod.workload.as_str()), ("shop", workload));
             assert_eq!(pod.subject().to_string(), format!("host:{text}"));

@@ -37,7 +37,8 @@ impl NodeFailures {
     }
 
     pub(super) fn age(&mut self, now: Timestamp) {
-        let is_current = |it: &Failures| now.since(it.last_at) < QUIET_FOR && now.since(it.first_at) < COUNTED_FOR;
+        let is_current =
+            |it: &Failures| now.since(it.last_at) < QUIET_FOR && now.since(it.first_at) < COUNTED_FOR;
         if !self.0.values().all(is_current) {
             Arc::make_mut(&mut self.0).retain(|_, failures| is_current(failures));
         }

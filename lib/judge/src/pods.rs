@@ -30,7 +30,9 @@ impl Rulebook {
     ) {
         match (exemption, *key) {
             // Any other pod can send in its name.
-            (Some(Exemption::Pod), _) if key.source().is_some() => measurements.retain(|it| it.is_proven && !is_scan(it)),
+            (Some(Exemption::Pod), _) if key.source().is_some() => {
+                measurements.retain(|it| it.is_proven && !is_scan(it))
+            }
             (Some(Exemption::Host), SubjectKey::Source(node)) if self.is_watched_node(node) => {
                 let own = &self.intermediaries.node_failures;
                 measurements.retain(|it| !is_scan(it) || own.confirm(node, it.threshold));
@@ -57,12 +59,15 @@ impl Judge {
 
     /// Returns the address and the scan of a pod in a record that was just observed, unless the policy turns that off.
     pub fn pod_scan<'a>(&mut self, record: &'a EvidenceRecord) -> Option<(IpAddr, &'a Sign)> {
-        let (Subject::Source(address), 1..) = (&record.subject, record.counters.get(Fact::PodScan)) else { return None };
+        let (Subject::Source(address), 1..) = (&record.subject, record.counters.get(Fact::PodScan)) else {
+            return None;
+        };
         let (key, scope) = (SubjectKey::Source(*address), self.rulebook.scope(record));
         let ignored = self.rulebook.ignored_kinds(&key);
-        let is_wanted = self.rulebook.rules(scope, &key).iter().any(|rule| rule.row.kind == Kind::Compromised)
-            && !ignored.contains(Kind::Compromised)
-            && !ignored.contains(SignKind::Scan.detection());
+        let is_wanted =
+            self.rulebook.rules(scope, &key).iter().any(|rule| rule.row.kind == Kind::Compromised)
+                && !ignored.contains(Kind::Compromised)
+                && !ignored.contains(SignKind::Scan.detection());
         let sign = record.signs.iter().find(|sign| is_wanted && sign.kind == SignKind::Scan)?;
         Some((*address, sign))
     }

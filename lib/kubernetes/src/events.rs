@@ -35,8 +35,14 @@ impl PodEvents {
     /// Warns that a pod has scanned.
     ///
     /// Errors: see [`ApiError`].
-    pub fn warn_of_scan(&self, pod: &Pod, is_blocked: bool, note: String) -> BoxFuture<'_, Result<(), ApiError>> {
-        let (reason, action) = if is_blocked { ("NetworkScanBlocked", "Block") } else { ("NetworkScan", "Alert") };
+    pub fn warn_of_scan(
+        &self,
+        pod: &Pod,
+        is_blocked: bool,
+        note: String,
+    ) -> BoxFuture<'_, Result<(), ApiError>> {
+        let (reason, action) =
+            if is_blocked { ("NetworkScanBlocked", "Block") } else { ("NetworkScan", "Alert") };
         let event = Event {
             type_: EventType::Warning,
             reason: reason.to_owned(),

@@ -2,8 +2,8 @@
 //!
 //! Invariant: the map has only addresses, names and owners, and keeps them while the API server does not answer.
 
-pub mod login;
 mod events;
+pub mod login;
 mod map;
 pub mod request;
 mod watch;

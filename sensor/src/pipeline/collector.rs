@@ -86,7 +86,9 @@ impl Collector {
         if self.own.udp_clients.is_answer(&observation.flow, observation.at) {
             return;
         }
-        self.own.observe(observation, &mut self.evidence, |flow| self.applications.as_ref()?.0.get(flow)?.service);
+        self.own.observe(observation, &mut self.evidence, |flow| {
+            self.applications.as_ref()?.0.get(flow)?.service
+        });
         if matches!(observation.event, FlowEvent::Refused | FlowEvent::Unanswered | FlowEvent::HalfOpen) {
             self.listed.on_failure(&observation.flow, observation.at, &mut self.evidence);
         }

@@ -39,7 +39,8 @@ fn the_scan_of_a_pod_is_captured_and_that_of_its_node_or_a_neighbour_is_not() {
         addresses: [address("192.0.2.11")].into(),
         networks: vec!["192.0.2.0/24".parse().unwrap()],
     };
-    let (_watched, watched) = watch::channel(WatchedInterfaces { interfaces: vec!["eth0".into()], monitored });
+    let (_watched, watched) =
+        watch::channel(WatchedInterfaces { interfaces: vec!["eth0".into()], monitored });
     let (root, traffic) = (tempfile::tempdir().unwrap(), Arc::<PodTraffic>::default());
     let (updates, mut received) = mpsc::channel(8);
     let task = PodWatch {
@@ -67,7 +68,13 @@ fn the_scan_of_a_pod_is_captured_and_that_of_its_node_or_a_neighbour_is_not() {
     assert_eq!(found, [("10.244.1.7".to_owned(), "scanned 15 or more ports of 192.0.2.11".to_owned())]);
     let is_of_pod = |destination_port| {
         let node = address("192.0.2.11");
-        let flow = FiveTuple { source: node, destination: node, protocol: Protocol::TCP, source_port: 1, destination_port };
+        let flow = FiveTuple {
+            source: node,
+            destination: node,
+            protocol: Protocol::TCP,
+            source_port: 1,
+            destination_port,
+        };
         traffic.is_of_pod(&flow, records[0].last_packet)
     };
     assert_eq!([2_040, 3_000].map(is_of_pod), [true, false]);

@@ -1,6 +1,5 @@
 //! `/ui/alerts?id=…`: one alert, what to do about it, and who was notified.
 
-use netguard_core::pod::PodName;
 use super::{has_ended, place, severity_badge, state_badges};
 use crate::{
     change::{Act, Change},
@@ -11,6 +10,7 @@ use crate::{
 };
 use maud::{Markup, html};
 use netguard_core::alert;
+use netguard_core::pod::PodName;
 use netguard_proto::json::{Alert, AlertDetails};
 
 /// By how much the period of an alert's decisions is widened at both ends, in microseconds.

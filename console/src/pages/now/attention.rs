@@ -1,6 +1,5 @@
 //! The top of the first page: the verdict, what needs a person, and which hosts are not seen.
 
-use netguard_core::pod::PodName;
 use super::situation::judge;
 use crate::{
     parts::{
@@ -10,6 +9,7 @@ use crate::{
 };
 use maud::{Markup, html};
 use netguard_core::kind::Kind;
+use netguard_core::pod::PodName;
 use netguard_proto::{
     json::{Alert, Blocklist, Status},
     v1::{Agent, HostPage},

@@ -59,7 +59,8 @@ impl ReportedScan {
     /// Returns the pod that had the address on that node.
     fn owner(&self, map: &ClusterMap) -> Option<Arc<Pod>> {
         let pod = map.pod_at(self.address, self.at)?;
-        (pod.node == self.node && self.recorded.as_ref().is_none_or(|(_, uid)| *uid == pod.uid)).then(|| pod.clone())
+        (pod.node == self.node && self.recorded.as_ref().is_none_or(|(_, uid)| *uid == pod.uid))
+            .then(|| pod.clone())
     }
 
     /// Returns the pod that the runtime names. One that ends within a second may never have an address in the map.
@@ -92,7 +93,13 @@ impl ReportedScan {
     }
 
     /// Returns the blocks of a pod's addresses. Errors: why there are none.
-    fn blocks(&self, pod: &Pod, map: &ClusterMap, ledger: &Ledger, trace: &TraceParent) -> Result<Vec<Decision>, String> {
+    fn blocks(
+        &self,
+        pod: &Pod,
+        map: &ClusterMap,
+        ledger: &Ledger,
+        trace: &TraceParent,
+    ) -> Result<Vec<Decision>, String> {
         let now = now();
         if !map.is_enforced(&pod.name.namespace) {
             return Err(format!("its namespace does not have the label {ENFORCE_LABEL}=true"));
@@ -163,7 +170,16 @@ impl PodScans {
         stop: CancellationToken,
     ) -> Self {
         let in_progress = Arc::new(Semaphore::new(MAX_IN_PROGRESS));
-        Self { consensus, cluster_map, proposals, metrics, events, in_progress, runtime: Handle::current(), stop }
+        Self {
+            consensus,
+            cluster_map,
+            proposals,
+            metrics,
+            events,
+            in_progress,
+            runtime: Handle::current(),
+            stop,
+        }
     }
 
     /// Takes a scan, and the span in which it was judged. Never waits, because it is called on the judge's thread.
@@ -181,8 +197,11 @@ impl PodScans {
     async fn report(&self, scan: ReportedScan, mut span: LateSpan) {
         let Some(pod) = self.find_pod(&scan).await else {
             let ReportedScan { node, address, text, .. } = &scan;
-            let reason = format!("{node} may be compromised: {text}, from its container at {address}, which is no known pod");
-            return self.detect(scan.detection(Subject::Host(SubjectName::from_stored(node.clone())), reason));
+            let reason = format!(
+                "{node} may be compromised: {text}, from its container at {address}, which is no known pod"
+            );
+            return self
+                .detect(scan.detection(Subject::Host(SubjectName::from_stored(node.clone())), reason));
         };
         describe_in(&mut span, &pod);
         let trace = TraceParent::parse(&span.traceparent());
@@ -196,7 +215,8 @@ impl PodScans {
         let reason = format!("{name} may be compromised: {text}; this pod has {address} on {node}; {effect}");
         self.detect(scan.detection(name.subject(), reason));
         if let Some(events) = self.events.get()
-            && let Err(error) = events.warn_of_scan(&pod, blocked.is_ok(), format!("The pod {text}; {effect}")).await
+            && let Err(error) =
+                events.warn_of_scan(&pod, blocked.is_ok(), format!("The pod {text}; {effect}")).await
         {
             tracing::warn!(pod = %name, %error, "cannot write the Event of a pod that scans");
             self.metrics.count_dropped("judging", "kubernetes_event", 1);
@@ -233,7 +253,8 @@ impl PodScans {
             let (id, actor) = (RequestId(rand::random()), Actor::Judge(self.consensus.node_id()));
             let command = Command::Propose { decision: Box::new(block) };
             let applied = self.consensus.propose(id, actor, trace.clone(), command).await;
-            let outcome = applied.map_err(|error| error.to_string())?.outcome.map_err(|refusal| refusal.to_string())?;
+            let outcome =
+                applied.map_err(|error| error.to_string())?.outcome.map_err(|refusal| refusal.to_string())?;
             let decided = match outcome {
                 Outcome::Decisions(decisions) => decisions.into_iter().next(),
                 _ => live.cloned(),

@@ -1,8 +1,14 @@
 //! The thread that owns the judge.
 
 use super::{
-    JudgeCommand, JudgeQuery, attacked_pods, contact_limit::ContactLimit, evidence_task::EvidenceTask,
-    fair_queue::FairQueue, lifted, pod_scans::{PodScans, ReportedScan, name_attacking_pod}, proposals::ProposalQueue, single_sensor_limit::SingleSensorLimit,
+    JudgeCommand, JudgeQuery, attacked_pods,
+    contact_limit::ContactLimit,
+    evidence_task::EvidenceTask,
+    fair_queue::FairQueue,
+    lifted,
+    pod_scans::{PodScans, ReportedScan, name_attacking_pod},
+    proposals::ProposalQueue,
+    single_sensor_limit::SingleSensorLimit,
 };
 use crate::{
     coalesce::wait_for_more,

@@ -251,7 +251,9 @@ impl From<&Detection> for DetectionEvent {
     fn from(detection: &Detection) -> Self {
         // Other kinds can be about any name that a log has.
         let pod = match (&detection.subject, detection.kinds.first()) {
-            (Subject::Host(name), Some(Kind::Compromised | Kind::MemberAttack)) => PodName::parse(name.as_str()),
+            (Subject::Host(name), Some(Kind::Compromised | Kind::MemberAttack)) => {
+                PodName::parse(name.as_str())
+            }
             _ => None,
         };
         Self {

@@ -99,7 +99,9 @@ impl PodScans {
     }
 
     fn add_answer(&mut self, key: AttemptKey, destination: IpAddr, is_refusal: bool, passage: Passage) {
-        let Some(attempt) = self.attempts.find(&key).and_then(|slot| self.attempts.get_mut(slot)) else { return };
+        let Some(attempt) = self.attempts.find(&key).and_then(|slot| self.attempts.get_mut(slot)) else {
+            return;
+        };
         let Attempt { interface: index, source, at, .. } = *attempt;
         if passage == Passage::FromPod(index) {
             return;
@@ -131,10 +133,13 @@ impl PodScans {
     /// Whether a flow that leaves with the node's address is that of a pod.
     #[must_use]
     pub fn is_of_pod(&self, flow: &FiveTuple, now: Timestamp) -> bool {
-        let endpoint = Endpoint { address: flow.destination, protocol: flow.protocol, port: flow.destination_port };
+        let endpoint =
+            Endpoint { address: flow.destination, protocol: flow.protocol, port: flow.destination_port };
         let tried_at = self.tried.find(&endpoint).and_then(|slot| self.tried.get(slot));
         // A fast scan overflows the capture. Its pod has an alert, which must not be followed by one about the node.
-        let is_lost = || now.since(self.lost_at) < FAILS_WITHIN && self.interfaces.values().any(|it| it.is_scanning(now));
+        let is_lost = || {
+            now.since(self.lost_at) < FAILS_WITHIN && self.interfaces.values().any(|it| it.is_scanning(now))
+        };
         tried_at.is_some_and(|at| now.since(*at) < FAILS_WITHIN) || is_lost()
     }
 

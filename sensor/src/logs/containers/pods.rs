@@ -75,7 +75,8 @@ impl Pods {
     pub(super) fn find(&mut self, root: &Path) -> Vec<(Output, Container)> {
         self.directories.update(entries(&root.join(LOGS)), |pod, _| Some(entries(pod).collect()));
         self.logs.update(self.directories.values().flatten().cloned(), |directory, _| current_log(directory));
-        let networks = self.networks.read(root).into_iter().map(|network| (network.uid.as_str(), network)).collect();
+        let networks =
+            self.networks.read(root).into_iter().map(|network| (network.uid.as_str(), network)).collect();
         self.logs
             .values()
             .filter_map(|log| Some((Output::File(log.clone()), describe(log, &networks)?)))
@@ -95,7 +96,8 @@ fn read_network(path: &Path, since: Timestamp) -> Option<PodNetwork> {
     let argument = |key: &str| items(&cached["cniArgs"]).find(|pair| pair[0] == key)?[1].as_str();
     let uid = argument("K8S_POD_UID")?.to_owned();
     let name = ["K8S_POD_NAMESPACE", "K8S_POD_NAME"].map(|key| argument(key).unwrap_or_default()).join("/");
-    let on_node = items(&cached["result"]["interfaces"]).filter(|it| it["sandbox"].as_str().is_none_or(str::is_empty));
+    let on_node =
+        items(&cached["result"]["interfaces"]).filter(|it| it["sandbox"].as_str().is_none_or(str::is_empty));
     let interfaces = on_node.filter_map(|it| Some(it["name"].as_str()?.to_owned())).collect();
     let address = |ip: &Value| ip["address"].as_str()?.split('/').next()?.parse().ok();
     let annotations = cached["capabilityArgs"]["io.kubernetes.cri.pod-annotations"].as_object();
@@ -154,8 +156,12 @@ mod tests {
         });
         std::fs::create_dir_all(root.path().join(NETWORKS)).unwrap();
         std::fs::write(root.path().join(NETWORKS).join("pods-1-eth0"), cached.to_string()).unwrap();
-        let owner = PodOwner { address: "10.244.1.7".parse().unwrap(), name: "shop/debug".into(), uid: "17".into() };
-        assert_eq!(PodNetworks::default().by_interface(root.path()), BTreeMap::from([("veth7".to_owned(), owner)]));
+        let owner =
+            PodOwner { address: "10.244.1.7".parse().unwrap(), name: "shop/debug".into(), uid: "17".into() };
+        assert_eq!(
+            PodNetworks::default().by_interface(root.path()),
+            BTreeMap::from([("veth7".to_owned(), owner)])
+        );
     }
 
     #[test]

@@ -123,7 +123,11 @@ pub(super) async fn open_session(
             outbound.clone(),
         )));
         let map = shared.cluster_map.clone();
-        instructions.push(Box::pin(super::instructions::announce_node(map, sensor.clone(), outbound.clone())));
+        instructions.push(Box::pin(super::instructions::announce_node(
+            map,
+            sensor.clone(),
+            outbound.clone(),
+        )));
         let learning = shared.samples.instruction();
         instructions.push(Box::pin(send_changes(
             learning,

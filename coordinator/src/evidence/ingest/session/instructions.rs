@@ -71,7 +71,11 @@ pub(super) async fn send_services(mut feed: ServiceFeed, outbound: Outbound) {
 }
 
 /// Notifies a sensor once its host is a node of Kubernetes.
-pub(super) async fn announce_node(mut map: watch::Receiver<ClusterMap>, sensor: Arc<str>, outbound: Outbound) {
+pub(super) async fn announce_node(
+    mut map: watch::Receiver<ClusterMap>,
+    sensor: Arc<str>,
+    outbound: Outbound,
+) {
     while !map.borrow_and_update().has_node(&sensor) {
         if map.changed().await.is_err() {
             return;

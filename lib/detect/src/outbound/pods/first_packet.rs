@@ -47,7 +47,9 @@ impl FirstPacket {
             Passage::Elsewhere => 0,
         };
         match packet {
-            Decoded::Packet(packet) if packet.header.tunnel.is_none() => Self::of_ip(&packet.header, interface),
+            Decoded::Packet(packet) if packet.header.tunnel.is_none() => {
+                Self::of_ip(&packet.header, interface)
+            }
             Decoded::Arp(arp) if arp.tunnel.is_none() => Self::of_arp(arp, interface),
             _ => None,
         }
@@ -65,7 +67,8 @@ impl FirstPacket {
             _ if destination.is_multicast() => None,
             Transport::Tcp(tcp) if tcp.flags.has_none(TcpFlags::ACK | TcpFlags::RST) => {
                 // Servers acknowledge the payload of a SYN only with TCP Fast Open, which they have to enable.
-                let length = u32::from(tcp.flags.has(TcpFlags::SYN)) + u32::from(tcp.flags.has(TcpFlags::FIN));
+                let length =
+                    u32::from(tcp.flags.has(TcpFlags::SYN)) + u32::from(tcp.flags.has(TcpFlags::FIN));
                 Some(attempt(tcp.destination_port, tcp.sequence.wrapping_add(length)))
             }
             Transport::Tcp(tcp) if tcp.flags.is_syn_ack() || tcp.flags.has(TcpFlags::RST) => {
@@ -73,7 +76,9 @@ impl FirstPacket {
             }
             // Scanners send empty datagrams to the ports whose protocol they do not know.
             Transport::Udp(udp) if udp.payload_length == 0 => Some(attempt(udp.destination_port, interface)),
-            Transport::Icmp(Icmp { meaning: IcmpMeaning::EchoRequest { .. }, .. }) => Some(attempt(0, interface)),
+            Transport::Icmp(Icmp { meaning: IcmpMeaning::EchoRequest { .. }, .. }) => {
+                Some(attempt(0, interface))
+            }
             Transport::Icmp(Icmp { meaning: IcmpMeaning::EchoReply { .. }, .. }) => {
                 Some(answer(0, interface, false))
             }

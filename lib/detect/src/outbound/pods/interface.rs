@@ -89,11 +89,19 @@ impl PodInterface {
     }
 
     pub(super) fn is_scanning(&self, now: Timestamp) -> bool {
-        self.found.is_some() || self.attacks.next_deadline().is_some() || now.since(self.reported_at) < REPORT_EVERY
+        self.found.is_some()
+            || self.attacks.next_deadline().is_some()
+            || now.since(self.reported_at) < REPORT_EVERY
     }
 
     /// Counts an attempt that began at `at`.
-    pub(super) fn add_outcome(&mut self, endpoint: Endpoint, event: FlowEvent, at: Timestamp, names: &BeaconDetector) {
+    pub(super) fn add_outcome(
+        &mut self,
+        endpoint: Endpoint,
+        event: FlowEvent,
+        at: Timestamp,
+        names: &BeaconDetector,
+    ) {
         let flow = FiveTuple {
             source: SOURCE,
             destination: endpoint.address,
@@ -103,7 +111,8 @@ impl PodInterface {
         };
         let known_at = if event == FlowEvent::Unanswered { at.saturating_add(ANSWER_TIMEOUT) } else { at };
         // Its weaker signs are not reported for pods.
-        self.attacks.observe(&Observation { at: known_at, since: at, flow, event, packets: 1, bytes: 0 }, names);
+        self.attacks
+            .observe(&Observation { at: known_at, since: at, flow, event, packets: 1, bytes: 0 }, names);
         if event != FlowEvent::Answered {
             self.last_failure = self.last_failure.max(at);
             self.add_failed_port(endpoint, at);

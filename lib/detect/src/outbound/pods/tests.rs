@@ -26,7 +26,12 @@ struct Node {
 
 impl Node {
     fn new() -> Self {
-        Self { scans: PodScans::new(7), now: Timestamp::from_secs(1_800_000_000), sequence: 0, found: Vec::new() }
+        Self {
+            scans: PodScans::new(7),
+            now: Timestamp::from_secs(1_800_000_000),
+            sequence: 0,
+            found: Vec::new(),
+        }
     }
 
     fn pass(&mut self, passage: Passage, frame: &[u8]) {
