@@ -27,6 +27,7 @@ mod logs;
 mod net;
 mod newer;
 mod packed;
+mod pod_logs;
 mod report;
 mod rollout;
 mod scalar;
@@ -52,6 +53,7 @@ pub use logs::{LogReport, MAX_SERVICE_PORTS, MAX_SERVICES};
 pub use net::{address, address_bytes, signature_text};
 pub use newer::LeftOut;
 pub use packed::{MAX_CHANGES, packed_delta, packed_snapshot};
+pub use pod_logs::{MAX_CHECKED_PORTS, MAX_CLIENT_PORTS, MAX_POD_LOGS};
 pub use report::{Condition, Drift, NotEffective, Probe, Stopped};
 pub use rollout::{KnownPeersReport, MAX_CANARY_REPORTS};
 pub use scalar::{

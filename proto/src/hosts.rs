@@ -2,10 +2,11 @@
 
 mod filter;
 mod row;
-pub(crate) mod service_counts;
+mod service_counts;
 
 pub use filter::{InvalidQuery, STATES};
 pub use row::{Gap, Row};
+pub use service_counts::remedy_to_enforce;
 
 use crate::v1::{HostPage, HostQuery};
 use filter::Filter;

@@ -19,6 +19,7 @@ mod log_access;
 mod logged_clients;
 mod metrics;
 mod path_pattern;
+mod pod_sources;
 mod position;
 mod proxies;
 mod readers;

@@ -46,6 +46,8 @@ pub struct AgentStatus {
     pub logs: Vec<LogStatus>,
     /// The services on the host of a sensor.
     pub services: Vec<v1::ServiceStatus>,
+    /// What a sensor knows about the logs of the pods on its node.
+    pub pods: Option<v1::PodLogs>,
     /// The last report of a connected decoy.
     pub decoy: Option<v1::DecoyReport>,
 
@@ -111,6 +113,7 @@ impl From<AgentStatus> for v1::Agent {
             reads_models: is_sensor,
             decoy: agent.decoy,
             services: agent.services,
+            pods: agent.pods,
             logs: agent.logs.into_iter().map(Into::into).collect(),
         }
     }
@@ -147,6 +150,7 @@ impl From<v1::Agent> for AgentStatus {
             contents: contents.collect(),
             decoy: wire.decoy,
             services: wire.services,
+            pods: wire.pods,
             logs: wire.logs.into_iter().filter_map(|log| log.try_into().ok()).collect(),
             effective_revision: wire.effective_revision,
             effective_at: time(wire.effective_at),
@@ -206,6 +210,7 @@ mod tests {
             contents: vec![UsedContent { name: "shop".into(), version: 14, ..UsedContent::default() }],
             decoy: Some(v1::DecoyReport::default()),
             services: vec![v1::ServiceStatus::default()],
+            pods: Some(v1::PodLogs::default()),
             logs: vec![LogStatus {
                 state: LogState::Unreadable,
                 log: "journal".into(),

@@ -1,6 +1,6 @@
 //! What sensors report about the logs of their hosts.
 
-use super::{ConvertError, at_most, text};
+use super::{ConvertError, at_most, pod_logs::checked_pod_logs, text};
 use crate::v1;
 use netguard_core::logs::{LogState, LogStatus, MAX_LOG_STATUSES, Protection};
 
@@ -14,6 +14,7 @@ pub const MAX_SERVICE_PORTS: usize = 16;
 pub struct LogReport {
     pub logs: Vec<LogStatus>,
     pub services: Vec<v1::ServiceStatus>,
+    pub pods: Option<v1::PodLogs>,
 }
 
 impl TryFrom<v1::LogReport> for LogReport {
@@ -26,6 +27,7 @@ impl TryFrom<v1::LogReport> for LogReport {
         Ok(Self {
             logs: wire.logs.into_iter().map(LogStatus::try_from).collect::<Result<_, _>>()?,
             services: wire.services.into_iter().map(checked_service).collect::<Result<_, _>>()?,
+            pods: wire.pods.map(checked_pod_logs).transpose()?,
         })
     }
 }
@@ -44,7 +46,7 @@ fn checked_service(wire: v1::ServiceStatus) -> Result<v1::ServiceStatus, Convert
 impl From<LogReport> for v1::LogReport {
     fn from(report: LogReport) -> Self {
         let logs = report.logs.into_iter().map(Into::into).collect();
-        Self { logs, services: report.services, more_services: Vec::new() }
+        Self { logs, services: report.services, more_services: Vec::new(), pods: report.pods }
     }
 }
 
@@ -52,11 +54,24 @@ impl v1::ServiceStatus {
     /// Returns the state. One that this version does not know counts as unprotected.
     #[must_use]
     pub fn protection(&self) -> Protection {
-        match self.state() {
-            v1::ServiceState::Unspecified | v1::ServiceState::Unprotected => Protection::Unprotected,
-            v1::ServiceState::NotYetSeen => Protection::NotYetSeen,
-            v1::ServiceState::Protected => Protection::Protected,
-            v1::ServiceState::ScansAndFloodsOnly => Protection::ScansAndFloodsOnly,
+        self.state().into()
+    }
+}
+
+impl v1::ExposedService {
+    #[must_use]
+    pub fn protection(&self) -> Protection {
+        self.state().into()
+    }
+}
+
+impl From<v1::ServiceState> for Protection {
+    fn from(state: v1::ServiceState) -> Self {
+        match state {
+            v1::ServiceState::Unspecified | v1::ServiceState::Unprotected => Self::Unprotected,
+            v1::ServiceState::NotYetSeen => Self::NotYetSeen,
+            v1::ServiceState::Protected => Self::Protected,
+            v1::ServiceState::ScansAndFloodsOnly => Self::ScansAndFloodsOnly,
         }
     }
 }
@@ -121,8 +136,8 @@ mod tests {
     #[test]
     fn both_lists_of_services_are_read() {
         let services = |count| vec![v1::ServiceStatus::default(); count];
-        let wire = v1::LogReport { logs: vec![], services: services(32), more_services: services(8) };
-        assert_eq!(LogReport::try_from(wire), Ok(LogReport { logs: vec![], services: services(40) }));
+        let wire = v1::LogReport { logs: vec![], services: services(32), more_services: services(8), pods: None };
+        assert_eq!(LogReport::try_from(wire), Ok(LogReport { logs: vec![], services: services(40), pods: None }));
     }
 
     #[test]
@@ -143,7 +158,7 @@ mod tests {
         };
         let service = v1::ServiceStatus { name: "a\u{1b}[2J".into(), ..v1::ServiceStatus::default() };
         let read =
-            |logs, services| LogReport::try_from(v1::LogReport { logs, services, more_services: vec![] });
+            |logs, services| LogReport::try_from(v1::LogReport { logs, services, more_services: vec![], pods: None });
         let report = read(vec![status("/a\u{1b}[2J.log")], vec![service.clone()]).unwrap();
         assert!(!report.logs[0].log.contains('\u{1b}'), "{report:?}");
         assert!(!report.services[0].name.contains('\u{1b}'), "{report:?}");

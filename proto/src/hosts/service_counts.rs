@@ -8,7 +8,7 @@ use netguard_core::{
 };
 
 /// Returns what to do about a responder with these conditions if it enforces nothing.
-pub(crate) fn remedy_to_enforce<'a>(
+pub fn remedy_to_enforce<'a>(
     is_connected: bool,
     mut conditions: impl Iterator<Item = &'a str>,
 ) -> Option<String> {
@@ -33,6 +33,16 @@ impl ServiceCounts {
                     _ => self.unprotected += 1,
                 }
             }
+        }
+    }
+
+    /// Adds a Service of Kubernetes.
+    pub fn add_exposed(&mut self, state: Protection) {
+        match state {
+            Protection::ScansAndFloodsOnly => {}
+            Protection::Protected => self.protected += 1,
+            Protection::NotYetSeen => self.not_yet_seen += 1,
+            Protection::Unprotected => self.unprotected += 1,
         }
     }
 

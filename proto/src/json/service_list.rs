@@ -1,7 +1,7 @@
 //! The services of all hosts in one list.
 
-use super::{Hosts, ListeningService};
-use crate::hosts::service_counts::remedy_to_enforce;
+use super::{ExposedService, Hosts, ListeningService};
+use crate::{hosts::remedy_to_enforce, v1};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -19,12 +19,17 @@ pub struct ServiceOnHost {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Services {
     pub services: Vec<ServiceOnHost>,
+    /// The Services that Kubernetes exposes. Only the first page has them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub kubernetes: Vec<ExposedService>,
 }
 
-impl From<Hosts> for Services {
-    fn from(list: Hosts) -> Self {
+impl From<v1::ListAgentsResponse> for Services {
+    fn from(mut list: v1::ListAgentsResponse) -> Self {
+        let exposed = list.page.as_mut().map(|page| std::mem::take(&mut page.exposed_services));
+        let kubernetes = exposed.into_iter().flatten().map(Into::into).collect();
         let mut services = Vec::new();
-        for host in list.hosts {
+        for host in Hosts::from(list).hosts {
             let Some(mut sensor) = host.sensor else { continue };
             let remedy = match host.responder {
                 None => Some("enrol a responder on it".to_owned()),
@@ -41,6 +46,6 @@ impl From<Hosts> for Services {
                 |service| ServiceOnHost { host: agent.id.clone(), connected: agent.connected, service };
             services.extend(sensor.services.into_iter().map(on_host));
         }
-        Self { services }
+        Self { services, kubernetes }
     }
 }

@@ -113,6 +113,11 @@ impl Containers {
         self.runtimes().iter().any(|(_, directory)| directory.read_dir().is_ok())
     }
 
+    /// Whether this host is a node of Kubernetes, and the logs of its pods can be read.
+    pub(super) fn has_pods(&self) -> bool {
+        self.root.join(pods::LOGS).read_dir().is_ok_and(|mut pods| pods.next().is_some())
+    }
+
     pub(super) fn knows_docker(&self) -> bool {
         self.docker.read_dir().is_ok()
     }

@@ -9,6 +9,7 @@ mod host;
 mod observation;
 mod open_ports;
 pub(super) mod owner;
+mod pods;
 mod port_states;
 mod protection;
 mod services_file;
@@ -37,9 +38,10 @@ use netguard_core::{
     net::{is_public, test_clients},
 };
 use netguard_evidence::{WatchedInterfaces, now};
-use netguard_proto::convert::LogReport;
+use netguard_proto::{convert::LogReport, v1::PodLogs};
 use observation::Observation;
 use open_ports::{OpenPort, Owner, web_ports};
+use pods::{PodCheck, PodHistories};
 use port_states::PortStates;
 use std::{
     path::{Path, PathBuf},
@@ -88,6 +90,8 @@ pub(super) struct Coverage {
     /// Those of them that the check before had too. The log of a service that has just started is found in between.
     confirmed: Vec<LogStatus>,
     ports: PortStates,
+    pod_histories: PodHistories,
+    pods: Option<PodLogs>,
     stored: Vec<u8>,
 }
 
@@ -120,6 +124,8 @@ impl Coverage {
             found,
             confirmed,
             ports,
+            pod_histories: PodHistories::default(),
+            pods: None,
             stored: Vec::new(),
         }
     }
@@ -148,7 +154,7 @@ impl Coverage {
         // A source that is blocked now causes no further line.
         self.logs.forget_proxies(|proxy| self.sensing.witness.proxies().blocks_inside(proxy));
         let logs = with_gaps(describe(self.logs.reports()), &self.confirmed);
-        LogReport { logs, services: self.ports.file.services() }
+        LogReport { logs, services: self.ports.file.services(), pods: self.pods.clone() }
     }
 
     fn store(&mut self) {
@@ -211,8 +217,15 @@ impl Coverage {
         let mut ports = comparison.host_ports(&host);
         self.sensing.witness.services.set_web_ports(web_ports(&ports));
         ports.extend(publishers.iter().flat_map(|publisher| comparison.container_ports(publisher)));
-        for number in self.ports.forwarded(&ports, &activity, now()) {
-            ports.push(OpenPort { owner: Owner::Forwarded, ..comparison.unknown_port(number, false, "") });
+        let (config, witness) = (&self.config, &*self.sensing.witness);
+        let check = PodCheck { config, logs: &self.logs, witness, activity: &activity, now: now() };
+        let reads_pods = self.discovery.is_on() && self.discovery.containers.has_pods();
+        self.pods = reads_pods.then(|| check.report(&mut self.pod_histories));
+        // The forwarded ports of a node lead to Services and pods, which the coordinators know.
+        if !reads_pods {
+            for number in self.ports.forwarded(&ports, &activity, now()) {
+                ports.push(OpenPort { owner: Owner::Forwarded, ..comparison.unknown_port(number, false, "") });
+            }
         }
         for port in &mut ports {
             let has_named = |log| {

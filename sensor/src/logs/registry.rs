@@ -5,6 +5,7 @@ use super::{
     line::{Line, LogId},
     logged_clients::LoggedClients,
     metrics::{LogMetrics, ProgramCounters},
+    pod_sources::PodSources,
     symbol::Symbol,
     understanding::{NotUnderstood, Understanding},
 };
@@ -98,6 +99,7 @@ struct State {
     /// Why attacks in the log led to no block, and when that last happened.
     notice: Option<(LogState, LogFault, Instant)>,
     format_remedy: Option<&'static str>,
+    pod_sources: PodSources,
 }
 
 /// The state of a log at one time.
@@ -116,6 +118,8 @@ pub struct LogReport {
     /// What to do about lines that are not understood, if `logs.files` is not the place for that.
     pub format_remedy: Option<String>,
     pub is_of_pod: bool,
+    /// Whether it is the log of a pod, and has had no request or login so far.
+    pub is_silent: bool,
     pub workload: Option<Box<str>>,
 }
 
@@ -145,6 +149,11 @@ impl Logs {
     pub(super) fn contents(&self) -> Vec<LogContents> {
         let logs = self.all.read().unwrap_or_else(PoisonError::into_inner);
         logs.values().filter_map(|log| log.contents()).collect()
+    }
+
+    pub(super) fn of_pods(&self) -> Vec<Arc<Log>> {
+        let logs = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        logs.values().filter(|log| log.is_of_pod()).cloned().collect()
     }
 
     /// Forgets the matches without an address, after the packs have changed.
@@ -205,7 +214,8 @@ impl Logs {
     #[must_use]
     pub fn reports(&self) -> Vec<LogReport> {
         let logs = self.all.read().unwrap_or_else(PoisonError::into_inner);
-        logs.values().filter_map(|log| log.report()).collect()
+        let is_accepted = |log: &Log| log.container().is_some_and(|container| container.is_accepted);
+        logs.values().filter(|log| !is_accepted(log)).filter_map(|log| log.describe()).collect()
     }
 }
 
@@ -235,6 +245,18 @@ impl Log {
 
     pub(super) fn container(&self) -> Option<&Container> {
         self.container.as_ref()
+    }
+
+    pub(super) fn is_of_pod(&self) -> bool {
+        self.container().is_some_and(|container| container.is_pod)
+    }
+
+    pub(super) fn pod_sources(&self) -> PodSources {
+        self.lock().pod_sources.clone()
+    }
+
+    pub(super) fn set_pod_sources(&self, sources: PodSources) {
+        self.lock().pod_sources = sources;
     }
 
     /// Records why attacks in the log lead to no block. That is reported for a day.
@@ -365,11 +387,9 @@ impl Log {
         self.counters.cut.inc_by(lines);
     }
 
-    fn report(&self) -> Option<LogReport> {
+    /// Returns its state, unless it is gone.
+    pub(super) fn describe(&self) -> Option<LogReport> {
         let state = self.lock();
-        if self.container().is_some_and(|container| container.is_accepted) {
-            return None;
-        }
         let notice = state.notice.clone().filter(|(.., at)| at.elapsed() < PROXY_SHOWN_FOR);
         let annotate = |Container { workload, .. }: &Container| {
             format!("give {workload} the annotation or label `{FORMAT_KEY}`, or `{PROGRAM_KEY}: none`")
@@ -378,7 +398,8 @@ impl Log {
             notice: notice.map(|(state, cause, _)| (state, cause)),
             format_remedy: state.format_remedy.map(Into::into).or_else(|| self.container().map(annotate)),
             workload: self.container().map(|container| container.workload.clone()),
-            is_of_pod: self.container().is_some_and(|container| container.is_pod),
+            is_of_pod: self.is_of_pod(),
+            is_silent: self.is_of_pod() && state.pod_sources.request_at.is_none(),
             name: self.name.clone(),
             program: self.program.clone(),
             fault: state.fault.clone(),

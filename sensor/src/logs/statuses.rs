@@ -8,8 +8,9 @@ use super::{
 use netguard_core::{
     escape::beginning,
     logs::{LogState, LogStatus, MAX_LOG_STATUSES},
+    net::Publisher,
 };
-use std::{collections::BTreeMap, path::Path};
+use std::{collections::BTreeMap, net::IpAddr, path::Path};
 
 /// Longest text in bytes. Coordinators accept slightly more.
 const MAX_TEXT: usize = 400;
@@ -44,7 +45,15 @@ pub(super) fn with_gaps(mut statuses: Vec<LogStatus>, gaps: &[LogStatus]) -> Vec
     statuses
 }
 
+/// Returns the source that may hide the clients of a pod. Only the coordinators know whether that is a node, and which
+/// values the pod needs.
+pub(super) fn unlisted_proxy_of_pod(report: &LogReport) -> Option<IpAddr> {
+    let Some(HiddenClients::Behind(proxy)) = report.proxy else { return None };
+    (report.is_of_pod && Publisher::of(proxy) != Some(Publisher::Cdn)).then_some(proxy)
+}
+
 pub(super) fn status(report: LogReport) -> LogStatus {
+    let proxy = report.proxy.filter(|_| unlisted_proxy_of_pod(&report).is_none());
     let log = shortened(report.name.to_string());
     let fault = report.fault.map(|fault| (LogState::Unreadable, fault));
     if let Some((state, LogFault { why, remedy })) = fault.or(report.notice) {
@@ -54,7 +63,7 @@ pub(super) fn status(report: LogReport) -> LogStatus {
         let remedy = "see docs/reference/logs.md".to_owned();
         return LogStatus { state: LogState::NotUnderstood, log, why, remedy };
     }
-    match (report.not_understood, report.proxy) {
+    match (report.not_understood, proxy) {
         (Some(NotUnderstood { percent, pattern }), _) => LogStatus {
             state: LogState::NotUnderstood,
             log,
@@ -69,7 +78,7 @@ pub(super) fn status(report: LogReport) -> LogStatus {
             remedy: report.format_remedy.map_or_else(|| NAME_FORMAT.to_owned(), shortened),
         },
         (None, Some(HiddenClients::Behind(proxy))) => {
-            let LogFault { why, remedy } = hidden_behind(proxy, report.is_of_pod);
+            let LogFault { why, remedy } = hidden_behind(proxy);
             LogStatus { state: LogState::HidesClients, log, why, remedy }
         }
         (None, Some(HiddenClients::Unconnected)) => LogStatus {
@@ -91,7 +100,8 @@ pub(super) fn status(report: LogReport) -> LogStatus {
         }
         (None, None) => {
             let kind = if report.is_of_pod { "pods" } else { "containers" };
-            let log = report.workload.map_or(log, |workload| format!("{kind}/{workload}"));
+            let silent = if report.is_silent { " (no request yet)" } else { "" };
+            let log = report.workload.map_or(log, |workload| format!("{kind}/{workload}{silent}"));
             LogStatus { state: LogState::Read, log, why: String::new(), remedy: String::new() }
         }
     }
@@ -138,6 +148,7 @@ mod tests {
             notice: None,
             format_remedy: None,
             is_of_pod: false,
+            is_silent: false,
             workload: None,
             proxy: None,
         }

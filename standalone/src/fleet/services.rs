@@ -59,7 +59,7 @@ impl Services {
         let name = host.name().unwrap_or_default();
         let on_host = |service| ServiceOnHost { host: name.clone(), connected: true, service };
         let services = load(&host)?.services().into_iter().map(ListeningService::from).map(on_host).collect();
-        let mut list = json::Services { services };
+        let mut list = json::Services { services, kubernetes: Vec::new() };
         if let Err(cause) = host.check_enforcement() {
             list.services.iter_mut().for_each(|it| it.service.set_unenforced(&cause.to_string()));
         }

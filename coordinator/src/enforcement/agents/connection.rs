@@ -173,8 +173,9 @@ impl Connection {
         let mut before = None;
         self.update(|agent| {
             before = agent.logs.replace(report.logs);
-            agent.long_reports += u64::from(before != agent.logs || agent.services != report.services);
-            agent.services = report.services;
+            let is_same = before == agent.logs && agent.services == report.services && agent.pods == report.pods;
+            agent.long_reports += u64::from(!is_same);
+            (agent.services, agent.pods) = (report.services, report.pods);
         });
         before
     }

@@ -17,7 +17,7 @@ use netguard_core::{
 };
 use netguard_proto::{
     convert::{AgentStatus, Condition, KnownPeersReport, NotEffective, Probe},
-    v1::{DecoyReport, EvidenceTotals, ServiceStatus},
+    v1::{DecoyReport, EvidenceTotals, PodLogs, ServiceStatus},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -61,6 +61,7 @@ pub(super) struct AgentState {
     /// The logs of a sensor's host. They are kept while it is away, so that only changes are reported as events.
     pub(super) logs: Option<Vec<LogStatus>>,
     pub(super) services: Vec<ServiceStatus>,
+    pub(super) pods: Option<PodLogs>,
     pub(super) decoy: Option<Box<DecoyReport>>,
     /// Counts the changes of contents, logs, services and the decoy's report, which are too long to compare in each scan.
     pub(super) long_reports: u64,
@@ -113,6 +114,7 @@ impl AgentState {
             contents: self.used_content().collect(),
             decoy: self.decoy.as_deref().cloned(),
             services: self.services.clone(),
+            pods: self.pods.clone(),
             logs: self.logs.clone().unwrap_or_default(),
             ..AgentStatus::default()
         }

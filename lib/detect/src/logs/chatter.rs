@@ -13,6 +13,8 @@ const NGINX: &[&str] = &[
     "Release: ",
     "Build: ",
     "Repository: ",
+    "starting nginx",
+    "time=9999-",
 ];
 const APACHE: &[&str] = &["AH99999: "];
 const TRAEFIK: &[&str] = &[

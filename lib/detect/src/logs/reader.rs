@@ -102,7 +102,11 @@ impl LogReader {
         };
         let known = parsed.unwrap_or(KnownLine::NotUnderstood);
         let remedy = self.forgery.on_line(self.program, line);
-        self.forgeable = remedy.filter(|_| matches!(known, KnownLine::Request(_)));
+        self.forgeable = match &known {
+            KnownLine::Request(request) if self.program == Program::Envoy => envoy::forgeable(request),
+            KnownLine::Request(_) => remedy,
+            _ => None,
+        };
         match known {
             KnownLine::NotUnderstood if is_chatter(self.program, line) => KnownLine::Other,
             known => known,

@@ -19,6 +19,9 @@ const RETENTION_DAYS: u64 = 30;
 const LOGGED_WITHIN: Duration = Duration::from_secs(5);
 /// The times of a connection and of its lines differ by less than this.
 const TOLERANCE: Duration = Duration::from_secs(2);
+/// Most pairs of a source and a port that it checks, and the time without a check after which one is forgotten.
+const MAX_CHECKED_PORTS: usize = 1_024;
+const CHECKED_WITHIN: Duration = Duration::from_secs(900);
 /// Most new sources that wait for their announcement. Others are announced within an hour.
 const MAX_NEW: usize = 256;
 
@@ -30,6 +33,8 @@ pub struct InsideSources {
     /// The day of each source's last success, and of its last check.
     served: LaneTable<IpAddr, u64, 1>,
     checking: LaneTable<IpAddr, u64, 1>,
+    /// When each served source last checked each port.
+    checked_ports: LaneTable<(IpAddr, u16), Timestamp, 1>,
     candidates: LaneTable<IpAddr, Candidate, 1>,
     pub(super) new: Vec<IpAddr>,
     pub(super) is_changed: bool,
@@ -64,6 +69,7 @@ impl InsideSources {
         Self {
             served: LaneTable::new(seed),
             checking: LaneTable::new(seed),
+            checked_ports: LaneTable::new(seed),
             candidates: LaneTable::new(seed),
             new: Vec::new(),
             is_changed: false,
@@ -80,10 +86,26 @@ impl InsideSources {
     }
 
     /// Records that a source connects to a port again and again, without any data.
-    pub(crate) fn add_checks(&mut self, source: IpAddr, at: Timestamp) {
+    pub(crate) fn add_checks(&mut self, source: IpAddr, port: u16, at: Timestamp) {
         let Some(source) = inside(source) else { return };
         self.announce_if_new(source, at);
         self.checking.renew(source, MAX_SOURCES, || 0).into_iter().for_each(|day| *day = day_of(at));
+        // Monitoring, forged packets, and balancers that keep the addresses of clients have no working connections.
+        if (is_recent(&self.served, source, at) || self.has_worked(source, at))
+            && let Some(checked_at) = self.checked_ports.renew((source, port), MAX_CHECKED_PORTS, || at)
+        {
+            *checked_at = at;
+        }
+    }
+
+    /// Returns the sources that behave like load balancers, each with a port that it checks.
+    #[must_use]
+    pub fn balanced_ports(&self, now: Timestamp) -> Vec<(IpAddr, u16)> {
+        let table = &self.checked_ports;
+        let slots = std::iter::successors(table.oldest(0), |slot| table.next_in_lane(*slot));
+        let recent = slots.filter(|slot| table.get(*slot).is_some_and(|at| now.since(*at) < CHECKED_WITHIN));
+        let pairs = recent.filter_map(|slot| table.key(slot).copied());
+        pairs.filter(|(source, _)| self.is_known(*source, now)).collect()
     }
 
     /// Records a connection in which both sides sent payload, and which is not known to be a refused login.
@@ -208,11 +230,22 @@ mod tests {
     }
 
     #[test]
+    fn a_source_that_checks_a_port_is_a_balancer_only_while_it_also_passes_on_clients() {
+        let mut sources = InsideSources::new(7);
+        sources.add_success(BALANCER, second(0));
+        for source in [BALANCER, [10, 0, 8, 6].into()] {
+            sources.add_checks(source, 30_080, second(1));
+        }
+        assert_eq!(sources.balanced_ports(second(2)), [(BALANCER, 30_080)]);
+        assert_eq!(sources.balanced_ports(second(1_000)), []);
+    }
+
+    #[test]
     fn forged_checks_displace_no_served_source() {
         let mut sources = InsideSources::new(7);
         sources.add_success(BALANCER, second(0));
         for number in 0..40_000_u32 {
-            sources.add_checks(std::net::Ipv4Addr::from(0xac10_0000 + number).into(), second(1));
+            sources.add_checks(std::net::Ipv4Addr::from(0xac10_0000 + number).into(), 80, second(1));
         }
         assert_eq!(sources.all(second(1)).count(), MAX_SOURCES + 1);
         assert!(sources.contains(BALANCER, second(1)));

@@ -40,6 +40,8 @@ pub(in crate::logs) struct Container {
     /// `NAMESPACE/WORKLOAD` of a pod, or the name of a container.
     pub(in crate::logs) workload: Box<str>,
     pub(in crate::logs) is_pod: bool,
+    /// `NAMESPACE/POD`, or empty.
+    pub(in crate::logs) pod: Box<str>,
     /// The program that writes its lines, if that is known.
     pub(in crate::logs) program: Option<String>,
     pub(in crate::logs) format: Option<String>,

@@ -88,6 +88,7 @@ fn describe(log: &Path, networks: &BTreeMap<&str, &PodNetwork>) -> Option<Contai
     let by_name = program_in_pod(name, pod, is_alone);
     Some(Container {
         is_pod: true,
+        pod: format!("{namespace}/{pod}").into(),
         program: container.program.or(by_name.map(Into::into)),
         addresses: network.addresses.clone(),
         started: network.since,
@@ -123,5 +124,26 @@ mod tests {
         assert_eq!(program("public-istio", &["istio-proxy"]).as_deref(), Some("envoy"));
         assert_eq!(program("api-gateway", &["istio-proxy", "server"]), None);
         assert_eq!(program("istio-egressgateway", &["istio-proxy"]), None);
+    }
+
+    #[test]
+    fn the_logs_of_ingress_controllers_are_found_under_the_names_that_their_charts_give_them() {
+        for (workload, container, expected) in [
+            ("edge-traefik", "edge-traefik", Some("traefik")),
+            ("envoy-shop-public-5391c79d", "envoy", Some("envoy")),
+            ("envoy-shop-public-5391c79d", "shutdown-manager", None),
+            ("edge-kubernetes-ingress", "kubernetes-ingress-controller", Some("haproxy")),
+            ("haproxy-ingress", "haproxy", Some("haproxy")),
+            ("haproxy-ingress", "access-logs", Some("haproxy")),
+            ("kong-gateway", "proxy", Some("nginx")),
+            ("edge-kong", "ingress-controller", None),
+            ("hongkong-shop", "proxy", None),
+            ("public-nginx", "nginx", Some("nginx")),
+            ("ingress-nginx-controller", "controller", Some("nginx")),
+        ] {
+            let log = format!("/edge_{workload}-7d9f8c6b5-x2x4z_1/{container}/0.log");
+            let found = describe(Path::new(&log), &BTreeMap::new()).unwrap();
+            assert_eq!(found.program.as_deref(), expected, "{log}");
+        }
     }
 }

@@ -14,6 +14,13 @@ const FIRST_WORDS: [(&str, &str); 3] = [
     ("[NOTICE]   (1) : ", "haproxy"),
 ];
 
+/// Containers of ingress controllers whose names have no server: the name, a word in that of the pod, and the server.
+const CONTROLLERS: [(&str, &str, &str); 3] = [
+    ("kubernetes-ingress-controller", "", "haproxy"),
+    ("access-logs", "haproxy", "haproxy"),
+    ("proxy", "kong", "nginx"),
+];
+
 /// Returns the server in the name of a container, image or command, such as `shop-nginx`.
 pub(super) fn program_of_name(name: &str) -> Option<&'static str> {
     let has = |word: &str| name.split(['-', '_', '.']).any(|found| found == word);
@@ -54,7 +61,10 @@ pub(super) fn program_in_pod(name: &str, pod: &str, is_alone: impl Fn() -> bool)
         name == "istio-proxy" && !pod.contains("egress") && !pod.contains("waypoint") && is_alone();
     // Ingress controllers name only their pod after the web server.
     let by_pod = program_of_name(pod).filter(|_| name.ends_with("controller"));
-    program_of_name(name).or(by_pod).or(is_gateway.then_some("envoy"))
+    let has_word = |word: &str| word.is_empty() || pod.split('-').any(|found| found == word);
+    let controller = CONTROLLERS.iter().find(|(container, word, _)| *container == name && has_word(word));
+    let by_chart = controller.map(|(.., program)| *program);
+    program_of_name(name).or(by_chart).or(by_pod).or(is_gateway.then_some("envoy"))
 }
 
 /// Returns the name of the program in a container's image: `nginx` for `docker.io/library/nginx:1.27`.

@@ -113,7 +113,7 @@ mod tests {
     fn check(history: &mut History, clients: &[[u8; 4]], second: u64, mention: Mention) -> Clients {
         let at = Timestamp::default();
         let served =
-            |client: &[u8; 4]| Served { client: (*client).into(), began: at, ended: at, has_request: true };
+            |client: &[u8; 4]| Served { client: (*client).into(), began: at, ended: at, has_request: true, is_http: false };
         let round = Round {
             served: clients.iter().map(served).collect(),
             logs: 1,

@@ -7,6 +7,7 @@ mod honeytokens;
 mod logins;
 mod named_clients;
 mod outcomes;
+mod pod_sources;
 mod proof;
 mod rows;
 mod standing;
@@ -194,6 +195,7 @@ impl LineJudge {
         }
         let untrusted = self.untrusted(&log);
         let mut state = self.states.remove(&(log.id(), host)).unwrap_or_default();
+        let mut pod_sources = log.is_of_pod().then(|| log.pod_sources());
         for line in lines {
             let program = Program::from_name(line.program.as_bytes());
             let mut reader = program.map(|program| state.readers.of(program, log.format()));
@@ -207,13 +209,16 @@ impl LineJudge {
             if forgeable.is_none() {
                 self.note_named_client(line, known.as_ref(), &log, untrusted);
             }
+            if let Some(sources) = &mut pod_sources {
+                self.note_pod_source(sources, (line, &*log), known.as_ref(), forgeable);
+            }
             if named_clients::is_of_test(known.as_ref()) {
                 continue;
             }
             if untrusted.is_some_and(|container| !self.admits(container, line, known.as_ref(), &log)) {
                 self.report_unjudged_use(line, known.as_ref(), &log);
             } else if let Some(remedy) = forgeable {
-                let why = "clients can write whole lines into it, so attacks may only be reported".to_owned();
+                let why = "clients can write whole lines or addresses into it, so attacks may only be reported".to_owned();
                 log.set_notice(logs::LogState::NotUnderstood, LogFault { why, remedy: remedy.to_owned() });
                 // Such a line proves as little as one from any stranger.
                 let line = Line { author: Author::Datagram, ..line.clone() };
@@ -221,6 +226,9 @@ impl LineJudge {
             } else {
                 self.judge_line(line, known, (&log, &mut state.clock), batch);
             }
+        }
+        if let Some(sources) = pod_sources {
+            log.set_pod_sources(sources);
         }
         if untrusted.is_none() {
             self.judge_rows(lines, &log, &mut state.rows);

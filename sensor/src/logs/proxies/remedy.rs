@@ -8,7 +8,7 @@ use std::net::IpAddr;
 
 const LOG_CLIENTS: &str = "let the web server log its clients: see docs/reverse-proxies.md";
 
-pub(in crate::logs) fn hidden_behind(proxy: IpAddr, is_of_pod: bool) -> LogFault {
+pub(in crate::logs) fn hidden_behind(proxy: IpAddr) -> LogFault {
     let cdn = PublishedList::with(proxy).filter(|list| list.publisher == Publisher::Cdn);
     let what = match cdn {
         Some(_) => "an edge of a CDN such as Cloudflare, ".to_owned(),
@@ -21,10 +21,6 @@ pub(in crate::logs) fn hidden_behind(proxy: IpAddr, is_of_pod: bool) -> LogFault
     let trust = |front: &str| format!("run `netguard policy set 'trusted.fronts=[{front}]'`");
     let own = if proxy.is_ipv6() { format!("\"{proxy}\"") } else { proxy.to_string() };
     let remedy = match cdn {
-        _ if is_of_pod => "if that is a node, set `externalTrafficPolicy: Local` in the Service; behind a balancer of yours, use the PROXY \
-                           protocol or `X-Forwarded-For`, and list the balancer under `logs.proxies` and the workload under \
-                           `logs.trusted_workloads`"
-            .to_owned(),
         Some(list) => format!("if your site uses that CDN, {}, and {LOG_CLIENTS}", trust(list.name)),
         None if is_public(proxy) => format!(
             "if your site has a load balancer or a CDN, list the addresses that its provider gives you under the policy's \
@@ -53,7 +49,7 @@ mod tests {
         for (address, is_proposed) in
             [("10.0.8.5", true), ("127.0.0.1", true), ("203.0.113.7", false), ("2001:db8::7", false)]
         {
-            let LogFault { why, remedy } = hidden_behind(address.parse().unwrap(), false);
+            let LogFault { why, remedy } = hidden_behind(address.parse().unwrap());
             assert!(why.contains(address) && remedy.len() <= 400, "{why}: {remedy}");
             assert_eq!(remedy.contains(address), is_proposed, "{remedy}");
         }

@@ -4,7 +4,7 @@ use super::table::Table;
 use crate::logs::LogId;
 use foldhash::quality::RandomState;
 use netguard_core::{logs::ServiceKind, net::Protocol, time::Timestamp};
-use netguard_detect::{evidence::judged_login_service, flow::Session, packet::FiveTuple};
+use netguard_detect::{application::ApplicationProtocol, evidence::judged_login_service, flow::Session, packet::FiveTuple};
 use std::{
     collections::{BTreeMap, BTreeSet},
     hash::BuildHasher as _,
@@ -26,6 +26,8 @@ pub(in crate::logs) struct Served {
     pub(in crate::logs) ended: Timestamp,
     /// Whether it had more than a handshake, if it was TLS.
     pub(in crate::logs) has_request: bool,
+    /// Whether packets have shown unencrypted HTTP.
+    pub(in crate::logs) is_http: bool,
 }
 
 /// What the address in a line is.
@@ -77,6 +79,7 @@ impl ServiceClients {
                     began: ended.saturating_sub(session.duration),
                     ended,
                     has_request,
+                    is_http: session.activity.service == Some(ApplicationProtocol::Http),
                 },
             );
         }
@@ -85,7 +88,7 @@ impl ServiceClients {
     /// Samples datagrams that were answered, if their port has logins.
     pub(super) fn add_answered(&self, flow: &FiveTuple, at: Timestamp) {
         if judged_login_service(flow.protocol, flow.destination_port, false).is_some() {
-            self.add(flow, Served { client: flow.source, began: at, ended: at, has_request: false });
+            self.add(flow, Served { client: flow.source, began: at, ended: at, has_request: false, is_http: false });
         }
     }
 
@@ -96,7 +99,7 @@ impl ServiceClients {
         };
         let samples = activity.served.entry((flow.destination_port, served.client.is_ipv6())).or_default();
         let is_same =
-            |known: &Served| known.client == served.client && known.has_request == served.has_request;
+            |known: &Served| known.client == served.client && (known.has_request, known.is_http) == (served.has_request, served.is_http);
         if samples.len() < MAX_SAMPLES && !samples.iter().any(is_same) {
             samples.push(served);
         }

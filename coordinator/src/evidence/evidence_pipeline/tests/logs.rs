@@ -20,7 +20,7 @@ fn status(log: &str, state: LogState, why: &str) -> LogStatus {
 
 impl Sensor {
     async fn report_logs(&self, logs: Vec<LogStatus>) {
-        let of = Some(sensor_message::Of::Logs(LogReport { logs, services: Vec::new() }.into()));
+        let of = Some(sensor_message::Of::Logs(LogReport { logs, ..LogReport::default() }.into()));
         self.sender.send(v1::SensorMessage { of }).await.unwrap();
     }
 }

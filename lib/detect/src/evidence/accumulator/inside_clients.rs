@@ -36,7 +36,7 @@ impl Accumulator {
         }
         *checks = if pause > MAX_PAUSE { 1 } else { checks.saturating_add(1) };
         if *checks >= CHECKS {
-            self.logins.lock().standings.inside.add_checks(flow.source, at);
+            self.logins.lock().standings.inside.add_checks(flow.source, flow.destination_port, at);
         }
     }
 

@@ -1,7 +1,7 @@
 //! Parses the access logs of Envoy: the text of Istio, and the JSON of Istio, Contour and Envoy Gateway.
 //!
-//! Envoy's default format has only `X-Forwarded-For`, which any client can send, so it is not understood. Neither is
-//! a remote address with the port 0, which Envoy took from a header.
+//! Envoy's default format has only `X-Forwarded-For`, which any client can send, so it is not understood. A remote
+//! address with the port 0 is one that Envoy took from a header, so its requests may only be shown.
 
 use super::{complete, present, read_request, request_from, split_at, words};
 use crate::logs::{
@@ -13,9 +13,16 @@ use netguard_core::time::parse_iso_time;
 
 pub(in crate::logs) fn read(line: &[u8]) -> Option<KnownLine<'_>> {
     match if line.starts_with(b"{") { read_json(line)? } else { read_text(line)? } {
-        KnownLine::Request(LoggedRequest { port: None | Some(0), .. }) => None,
+        KnownLine::Request(LoggedRequest { port: None, .. }) => None,
         known => Some(known),
     }
+}
+
+/// Returns the remedy if a header has named the source of a request.
+pub(in crate::logs) fn forgeable(request: &LoggedRequest<'_>) -> Option<&'static str> {
+    (request.port == Some(0)).then_some(
+        "clients can choose the remote address in Envoy's lines by a header: log JSON with `downstream_direct_remote_address`",
+    )
 }
 
 fn read_json(line: &[u8]) -> Option<KnownLine<'_>> {

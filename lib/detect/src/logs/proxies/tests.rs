@@ -119,7 +119,7 @@ fn lines_that_a_client_can_have_written_are_marked() {
 }
 
 #[test]
-fn envoy_is_read_only_with_the_address_of_the_peer() {
+fn envoy_is_believed_only_with_the_address_of_the_peer() {
     let forged = r#"x" c - 10.0.0.1:8443 198.51.100.7:5 -"#;
     let json =
         |members: &str| format!(r#"{{"method":"GET","response_code":404,"route_name":null,{members}}}"#);
@@ -128,7 +128,7 @@ fn envoy_is_read_only_with_the_address_of_the_peer() {
         (istio("/", "curl", "203.0.113.9:5 a 198.51.100.7:5 b"), "203.0.113.9 / 404"),
         (istio("/", forged, "203.0.113.9:5 -"), "?"),
         (istio("/", "curl", &format!("203.0.113.9:5 {forged}")), "?"),
-        (istio("/", "curl", "198.51.100.7:0 -"), "?"),
+        (istio("/", "curl", "198.51.100.7:0 -"), "forgeable 198.51.100.7 / 404"),
         (
             istio("/", &format!("{forged}{}", "a".repeat(70_000)), "203.0.113.9:5 -")[..64 << 10].to_owned(),
             "?",
@@ -140,7 +140,7 @@ fn envoy_is_read_only_with_the_address_of_the_peer() {
             "?",
         ),
         (json(r#""x-envoy-origin-path":"/a","downstream_remote_address":"[::1]:5""#), "::1 /a 404"),
-        (json(r#""path":"/a","downstream_remote_address":"198.51.100.7:0""#), "?"),
+        (json(r#""path":"/a","downstream_remote_address":"198.51.100.7:0""#), "forgeable 198.51.100.7 /a 404"),
         (
             json(
                 r#""path":"/a","downstream_direct_remote_address":"[::1]:5","downstream_remote_address":"198.51.100.7:0""#,
@@ -168,6 +168,14 @@ fn images_of_web_servers_are_understood_from_their_start() {
         "27-12-2026 198.51.100.7 GET / HTTP/1.1",
     ];
     assert_eq!(read(Program::Nginx, &log.join("\n")), ["198.51.100.7 / 200", "?"]);
+}
+
+#[test]
+fn kong_and_nginx_gateway_fabric_are_read_like_nginx() {
+    let kong = format!(r#"{NGINX} kong_request_id: "4f2a""#);
+    let log = ["starting nginx ...", r#"time=2026-12-27T19:01:16.000Z level=INFO msg="Starting""#, NGINX, &kong];
+    assert_eq!(read(Program::Nginx, &log.join("\n")), ["198.51.100.7 / 200"; 2]);
+    assert!(request(Program::Nginx, &kong).forwarded_for.is_empty());
 }
 
 #[test]

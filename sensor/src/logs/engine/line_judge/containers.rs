@@ -5,7 +5,7 @@
 
 use super::LineJudge;
 use crate::logs::{
-    Line, Log, LogFault,
+    HiddenClients, Line, Log, LogFault,
     containers::{Container, is_same_network},
     engine::addresses::addresses_in,
     witness::Peer,
@@ -75,7 +75,7 @@ impl LineJudge {
         }
         if self.witness.containers.was_open(line.at) && self.proxies.has_attack(request) {
             self.dropped.count("logs", "not_a_client");
-            if let Some(cause) = self.cause(container, request) {
+            if let Some(cause) = self.cause(container, request, log) {
                 log.set_notice(LogState::HidesClients, cause);
             }
         }
@@ -83,7 +83,7 @@ impl LineJudge {
     }
 
     /// Returns why the source of a request is not known as a client, if an operator can change that.
-    fn cause(&self, container: &Container, request: &LoggedRequest<'_>) -> Option<LogFault> {
+    fn cause(&self, container: &Container, request: &LoggedRequest<'_>, log: &Log) -> Option<LogFault> {
         let (source, workload) = (canonical(request.source), &container.workload);
         let trust = format!("set `logs.trusted_workloads: [{workload}]`");
         // An ingress controller or a sidecar has the same request in its own log.
@@ -101,11 +101,9 @@ impl LineJudge {
         } else if self.proxies.is_listed(source) || self.has_served(container, Peer::AnyListedProxy) {
             ("they come through a listed proxy, so nothing confirms the clients that it names", trust)
         } else if container.is_pod && self.is_internal(container, source) {
-            let remedy = format!(
-                "set `externalTrafficPolicy: Local` in its Service; behind a balancer that hides clients, use the PROXY \
-                 protocol or `X-Forwarded-For`, list the balancer under `logs.proxies`, and {trust}"
-            );
-            ("they come from a node, a balancer or another private address", remedy)
+            // The coordinators know whether it is a node or a balancer, and name the remedy.
+            log.set_proxy(HiddenClients::Behind(source));
+            return None;
         } else if is_sibling(container, source) && !container.id.is_empty() {
             // Docker names the ports of its containers, and each of them has a state of its own.
             return None;
@@ -125,12 +123,12 @@ impl LineJudge {
         Some(LogFault { why: format!("nobody is blocked for attacks on {workload}: {why}"), remedy })
     }
 
-    fn has_served(&self, container: &Container, peer: Peer) -> bool {
+    pub(super) fn has_served(&self, container: &Container, peer: Peer) -> bool {
         self.witness.containers.port_of(container, peer, now()).is_some()
     }
 
     /// Whether an address may be that of a node, a balancer or a pod.
-    fn is_internal(&self, container: &Container, address: IpAddr) -> bool {
+    pub(super) fn is_internal(&self, container: &Container, address: IpAddr) -> bool {
         let address = canonical(address);
         !is_public(address) || self.is_on_link(address) || is_sibling(container, address)
     }

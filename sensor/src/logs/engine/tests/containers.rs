@@ -1,7 +1,7 @@
 //! Lines of pods, checked against real connections that a node forwards to them.
 
 use super::scene::{ATTACKER, CUSTOMER, LISTED_PROXY, Scene, blocked, decide, requests};
-use crate::logs::{Author, Log, NewLog, containers::Container, statuses::describe};
+use crate::logs::{Author, Log, NewLog, containers::Container, statuses::{describe, unlisted_proxy_of_pod}};
 use netguard_core::time::Timestamp;
 use netguard_detect::logs::AccessFormat;
 use netguard_evidence::now;
@@ -149,15 +149,32 @@ fn a_connection_that_came_through_no_watched_interface_proves_nothing() {
 }
 
 #[test]
-fn a_balancer_is_not_blocked_and_the_setting_is_named_until_clients_are_seen() {
+fn a_balancer_is_not_blocked_and_is_left_to_the_coordinators() {
     let Some(mut node) = Node::new() else { return };
     node.connect(BALANCER, 1);
     node.print_attacks(pod(1), BALANCER, "-");
-    assert_eq!(node.scene.records(), []);
-    assert!(node.remedies().contains("externalTrafficPolicy: Local"));
-    node.connect(ATTACKER, 1);
-    node.print_attacks(pod(1), ATTACKER, "-");
-    assert_eq!(node.remedies(), "");
+    assert_eq!((node.scene.records(), node.remedies()), (vec![], String::new()));
+    assert_eq!(unlisted_proxy_of_pod(&node.scene.logs.reports()[0]), BALANCER.parse().ok());
+}
+
+#[test]
+fn ordinary_requests_show_what_the_sources_of_a_pod_are() {
+    let Some(mut node) = Node::new() else { return };
+    let log = node.log(pod(1));
+    assert_eq!(describe(node.scene.logs.reports())[0].log, "pods/shop/web (no request yet)");
+    let mut sources_after = |peer: &str, source: &str| {
+        node.connect(peer, 1);
+        node.scene.judge(&log, &Author::Service, &requests(source, "page=2", "-"));
+        let sources = log.pod_sources();
+        let sorts = [sources.inside_at, sources.proxy_at, sources.proxied_at].map(|at| at.is_some());
+        (Vec::from_iter(sources.client_ports), sorts)
+    };
+
+    assert_eq!(sources_after(BALANCER, "203.0.113.99"), (vec![], [false; 3]), "it has never connected");
+    assert_eq!(sources_after(BALANCER, BALANCER), (vec![], [true, false, false]));
+    assert_eq!(sources_after(CUSTOMER, CUSTOMER), (vec![30_001], [true, false, false]));
+    assert_eq!(sources_after(LISTED_PROXY, LISTED_PROXY), (vec![30_001], [true, true, false]));
+    assert_eq!(sources_after(LISTED_PROXY, "203.0.113.99"), (vec![30_001], [true; 3]));
 }
 
 #[test]

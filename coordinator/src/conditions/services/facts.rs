@@ -1,0 +1,143 @@
+//! Joins what the map says about a Service with what sensors report about its pods and ports.
+
+use crate::enforcement::agents::Fleet;
+use netguard_core::{
+    identity::Role,
+    net::{Prefix, Protocol},
+    time::Timestamp,
+};
+use netguard_kubernetes::{ClusterMap, ObjectName, Pod, Service};
+use netguard_proto::v1::{PodLog, PodLogs};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+    time::Duration,
+};
+
+/// Time within which a new pod usually starts, and a sensor finds its log.
+const FOUND_WITHIN: Duration = Duration::from_secs(120);
+
+/// The map, and the reports of all connected sensors.
+pub(super) struct Reports<'a> {
+    map: &'a ClusterMap,
+    fleet: &'a Fleet,
+    now: Timestamp,
+    /// The balancers that check each port of the nodes, and whether they are listed proxies.
+    checks: BTreeMap<u32, BTreeMap<IpAddr, bool>>,
+}
+
+/// Everything that is known about one Service.
+pub(super) struct Facts<'a> {
+    pub(super) service: &'a Service,
+    pub(super) fleet: &'a Fleet,
+    /// Its pods that are not being deleted.
+    pub(super) pods: Vec<&'a Pod>,
+    /// Those whose logs are read, each with the log that shows most.
+    pub(super) logs: Vec<(&'a Pod, &'a PodLog)>,
+    /// The balancers before it that are listed proxies, and the sources that may be others.
+    pub(super) declared: BTreeSet<IpAddr>,
+    pub(super) undeclared: BTreeSet<IpAddr>,
+    now: Timestamp,
+}
+
+impl<'a> Reports<'a> {
+    pub(super) fn new(map: &'a ClusterMap, fleet: &'a Fleet, now: Timestamp) -> Self {
+        let mut reports = Self { map, fleet, now, checks: BTreeMap::new() };
+        // Only nodes have node ports.
+        let of_nodes = map.nodes().filter_map(|node| pod_logs(fleet, &node.name));
+        for check in of_nodes.flat_map(|report| &report.checks) {
+            let Some(source) = reports.outside(&check.source) else { continue };
+            *reports.checks.entry(check.port).or_default().entry(source).or_insert(true) &= check.listed;
+        }
+        reports
+    }
+
+    pub(super) fn logs(&self) -> impl Iterator<Item = &'a PodLog> {
+        let reports = self.fleet.connected_as(Role::Sensor).filter_map(|sensor| sensor.pods.as_ref());
+        reports.flat_map(|report| &report.logs)
+    }
+
+    /// Returns the source that may hide the clients in a log, unless it is a node or a pod.
+    pub(super) fn outside_proxy(&self, log: &PodLog) -> Option<IpAddr> {
+        self.outside(&log.unlisted_proxy)
+    }
+
+    fn outside(&self, address: &str) -> Option<IpAddr> {
+        let address = address.parse().ok()?;
+        let is_of_cluster = self.map.node_within(Prefix::host(address)).is_some()
+            || self.map.pod_at(address, self.now).is_some()
+            || self.map.nodes().flat_map(|node| &node.pod_networks).any(|network| network.contains(address));
+        (!is_of_cluster).then_some(address)
+    }
+
+    pub(super) fn about(&self, service: &'a Service) -> Facts<'a> {
+        let map = self.map;
+        let endpoints = map.endpoints(&service.name).flat_map(|slice| &slice.endpoints);
+        let names: BTreeSet<&str> = endpoints.filter_map(|endpoint| endpoint.pod.as_deref()).collect();
+        let pods = names.into_iter().filter_map(|name| map.pod(&ObjectName::new(&service.name.namespace, name)));
+        let pods: Vec<&Pod> = pods.map(|pod| &**pod).filter(|pod| !pod.is_terminating).collect();
+        let logs: Vec<_> = pods.iter().filter_map(|pod| Some((*pod, self.log_of(pod)?))).collect();
+        let (mut declared, mut undeclared) = (BTreeSet::new(), BTreeSet::new());
+        let node_ports = service.ports.iter().filter_map(|ports| ports.node_port);
+        for (source, is_listed) in node_ports.filter_map(|port| self.checks.get(&u32::from(port))).flatten() {
+            let sources = if *is_listed { &mut declared } else { &mut undeclared };
+            sources.insert(*source);
+        }
+        undeclared.extend(logs.iter().filter_map(|(_, log)| self.outside_proxy(log)));
+        Facts { service, fleet: self.fleet, pods, logs, declared, undeclared, now: self.now }
+    }
+
+    /// Only the sensor of a pod's own node can know its log. Some controllers have a second container with messages.
+    fn log_of(&self, pod: &Pod) -> Option<&'a PodLog> {
+        let name = pod.name.to_string();
+        let own = pod_logs(self.fleet, &pod.node)?.logs.iter().filter(|log| log.pod == name);
+        own.max_by_key(|log| (!log.client_ports.is_empty() || log.names_proxied, log.has_requests, log.lacks_requests))
+    }
+}
+
+/// Returns the report of a node's sensor, if that is connected and reads the logs of pods.
+pub(super) fn pod_logs<'a>(fleet: &'a Fleet, node: &str) -> Option<&'a PodLogs> {
+    fleet.get(Role::Sensor, node).filter(|sensor| sensor.connected)?.pods.as_ref()
+}
+
+impl Facts<'_> {
+    pub(super) fn is_accepted(&self) -> bool {
+        self.service.is_accepted || !self.logs.is_empty() && self.logs.iter().all(|(_, log)| log.accepted)
+    }
+
+    /// Returns the name of its ingress controller, or else of the program whose log is read.
+    pub(super) fn program(&self) -> &str {
+        match (&self.service.ingress, self.logs.first()) {
+            (Some(ingress), _) => ingress.controller().name,
+            (None, Some((_, log))) => &log.program,
+            (None, None) => "",
+        }
+    }
+
+    pub(super) fn any_log(&self, condition: impl Fn(&PodLog) -> bool) -> bool {
+        self.logs.iter().any(|(_, log)| condition(log))
+    }
+
+    pub(super) fn tcp_ports(&self) -> impl Iterator<Item = u16> {
+        self.service.ports.iter().filter(|ports| ports.protocol == Protocol::TCP).map(|ports| ports.port)
+    }
+
+    /// Whether a log has named a client that came through this Service, and not through another one of the same pods.
+    pub(super) fn names_direct_clients(&self) -> bool {
+        let service = self.service;
+        let has_address = !service.load_balancer_addresses.is_empty() || !service.external_addresses.is_empty();
+        let node_ports = service.ports.iter().filter_map(|ports| ports.node_port);
+        let mut own = node_ports.chain(self.tcp_ports().filter(|_| has_address));
+        own.any(|port| self.any_log(|log| log.client_ports.contains(&u32::from(port))))
+    }
+
+    /// Whether a log names the clients of a listed proxy, and is believed.
+    pub(super) fn names_proxied_clients(&self) -> bool {
+        self.any_log(|log| log.names_proxied && log.trusted)
+    }
+
+    /// Whether all its pods are so new that their logs may still be found.
+    pub(super) fn is_starting(&self) -> bool {
+        self.pods.iter().all(|pod| self.now.since(pod.created_at) < FOUND_WITHIN)
+    }
+}

@@ -1,0 +1,88 @@
+//! Gives a Service its state, with the reason and the remedy.
+
+use super::{facts::Facts, findings::Finding};
+use netguard_core::{identity::Role, logs::Protection};
+use netguard_proto::hosts::remedy_to_enforce;
+
+/// The ports at which a Service needs a log although its program is unknown, since packets show nothing inside TLS.
+const TLS_PORTS: [u16; 2] = [443, 8443];
+
+#[derive(Debug)]
+pub(super) struct Assessment {
+    pub(super) state: Protection,
+    pub(super) why: String,
+    pub(super) remedy: String,
+    /// Empty if another condition has the cause, such as a missing sensor.
+    pub(super) findings: Vec<Finding>,
+}
+
+impl Assessment {
+    pub(super) fn of(facts: &Facts<'_>) -> Self {
+        if let Some(assessment) = Self::without_judging(facts).or_else(|| Self::of_sensors(facts)) {
+            return assessment;
+        }
+        let findings = facts.findings();
+        if findings.is_empty() {
+            return Self::of_logs(facts).or_else(|| Self::of_responders(facts)).unwrap_or_else(|| Self::of_clients(facts));
+        }
+        let reasons: Vec<&str> = findings.iter().map(|finding| finding.why.as_str()).collect();
+        let remedies: Vec<&str> = findings.iter().map(|finding| finding.remedy.as_str()).collect();
+        Self { state: Protection::Unprotected, why: reasons.join("; "), remedy: remedies.join("; "), findings }
+    }
+
+    fn new(state: Protection, why: &str) -> Self {
+        Self { state, why: why.to_owned(), remedy: String::new(), findings: Vec::new() }
+    }
+
+    fn unprotected(why: &str, remedy: &str) -> Self {
+        Self { remedy: remedy.to_owned(), ..Self::new(Protection::Unprotected, why) }
+    }
+
+    /// Returns the state of a Service for which no log is expected.
+    fn without_judging(facts: &Facts<'_>) -> Option<Self> {
+        let needs_log = facts.service.ingress.is_some()
+            || !facts.logs.is_empty()
+            || facts.tcp_ports().any(|port| TLS_PORTS.contains(&port));
+        if facts.service.is_own {
+            Some(Self::new(Protection::ScansAndFloodsOnly, "it belongs to NetGuard"))
+        } else if !needs_log || facts.tcp_ports().next().is_none() {
+            Some(Self::new(Protection::ScansAndFloodsOnly, "no log is judged for its ports"))
+        } else {
+            facts.pods.is_empty().then(|| Self::new(Protection::NotYetSeen, "it has no pod"))
+        }
+    }
+
+    fn of_sensors(facts: &Facts<'_>) -> Option<Self> {
+        let has_sensor = |node: &str| facts.fleet.get(Role::Sensor, node).is_some_and(|it| it.connected);
+        let pod = facts.pods.iter().find(|pod| !has_sensor(&pod.node))?;
+        Some(Self::unprotected(&format!("{} has no connected sensor", pod.node), "start its sensor"))
+    }
+
+    fn of_logs(facts: &Facts<'_>) -> Option<Self> {
+        let fault = facts.logs.iter().find_map(|(_, log)| log.fault.as_ref())?;
+        Some(Self::unprotected(&format!("its log: {}", fault.why), &fault.remedy))
+    }
+
+    fn of_responders(facts: &Facts<'_>) -> Option<Self> {
+        facts.pods.iter().find_map(|pod| {
+            let responder = facts.fleet.get(Role::Responder, &pod.node);
+            let conditions = responder.into_iter().flat_map(|it| &it.conditions).map(String::as_str);
+            let remedy = remedy_to_enforce(responder.is_some_and(|it| it.connected), conditions)?;
+            Some(Self::unprotected(&format!("{} enforces no blocks", pod.node), &remedy))
+        })
+    }
+
+    fn of_clients(facts: &Facts<'_>) -> Self {
+        if facts.names_proxied_clients() {
+            Self::new(Protection::Protected, "its log names the clients behind its load balancer")
+        } else if !facts.declared.is_empty() || facts.any_log(|log| log.names_proxy) {
+            Self::new(Protection::NotYetSeen, "no line has named a client behind its load balancer yet")
+        } else if facts.names_direct_clients() {
+            Self::new(Protection::Protected, "its log names its clients")
+        } else if facts.any_log(|log| log.names_inside && !log.trusted) {
+            Self::new(Protection::NotYetSeen, "its log has named only inside addresses, which are not judged")
+        } else {
+            Self::new(Protection::NotYetSeen, "no line has named a client yet")
+        }
+    }
+}

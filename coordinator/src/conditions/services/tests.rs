@@ -1,0 +1,212 @@
+use super::*;
+use crate::enforcement::agents::Agents;
+use netguard_core::net::Protocol;
+use netguard_kubernetes::{AccessLog, Endpoint, EndpointSlice, Ingress, Node, ObjectName, Pod};
+use netguard_proto::{convert::AgentStatus, peer::LocalState};
+use serde_json::{Value, json};
+
+const NODE_PORT: u16 = 30_080;
+const BALANCER: &str = "10.0.8.2";
+
+/// A node with one pod of Traefik behind a Service.
+struct Site {
+    service: Service,
+    pod: Pod,
+    log: v1::PodLog,
+    report: v1::PodLogs,
+    responder: AgentStatus,
+}
+
+impl Site {
+    /// Returns one that lacks nothing, and has had no client yet.
+    fn quiet() -> Self {
+        let metadata = json!({
+            "namespace": "edge", "name": "traefik",
+            "labels": {"app.kubernetes.io/name": "traefik"}, "annotations": {"meta.helm.sh/release-name": "traefik"},
+        });
+        let web = ServicePorts { name: "web".into(), protocol: Protocol::TCP, port: 80, node_port: Some(NODE_PORT) };
+        Self {
+            service: Service {
+                name: ObjectName::new("edge", "traefik"),
+                is_local: true,
+                ports: vec![web],
+                ingress: Ingress::recognise(&serde_json::from_value(metadata).unwrap(), vec!["web".into()]),
+                ..Service::default()
+            },
+            pod: Pod {
+                name: ObjectName::new("edge", "traefik-1"),
+                node: "node-1".into(),
+                addresses: vec![[10, 244, 1, 7].into()],
+                access_log: Some(AccessLog::Json),
+                ..Pod::default()
+            },
+            log: v1::PodLog {
+                pod: "edge/traefik-1".into(),
+                workload: "edge/traefik".into(),
+                has_address: true,
+                ..v1::PodLog::default()
+            },
+            report: v1::PodLogs::default(),
+            responder: agent("responder"),
+        }
+    }
+
+    fn with_clients() -> Self {
+        let mut site = Self::quiet();
+        (site.log.has_requests, site.log.client_ports) = (true, vec![NODE_PORT.into()]);
+        site
+    }
+
+    fn add_check(&mut self, source: &str, listed: bool) {
+        self.report.checks.push(v1::CheckedPort { source: source.into(), port: NODE_PORT.into(), listed });
+    }
+
+    fn exposure_in(&self, map: &ClusterMap) -> Exposure {
+        let pods = Some(v1::PodLogs { logs: vec![self.log.clone()], ..self.report.clone() });
+        let agents = vec![AgentStatus { pods, ..agent("sensor") }.into(), self.responder.clone().into()];
+        let state = LocalState { agents, ..LocalState::default() };
+        let fleet = Agents::new(1, Default::default()).merge(vec![(1, Some(state))]);
+        Exposure::of(map, &fleet, Timestamp::from_secs(1_000))
+    }
+
+    fn exposure(&self) -> Exposure {
+        let mut map = ClusterMap::listed();
+        let (addresses, pod_networks) = (vec![[10, 0, 0, 11].into()], vec!["10.244.1.0/24".parse().unwrap()]);
+        map.add_node(Node { name: "node-1".into(), addresses, pod_networks });
+        map.add_pod(self.pod.clone(), Timestamp::default());
+        let endpoints = vec![Endpoint { address: [10, 244, 1, 7].into(), pod: Some("traefik-1".into()) }];
+        map.add_service(self.service.clone(), EndpointSlice { service: "traefik".into(), ports: vec![], endpoints });
+        self.exposure_in(&map)
+    }
+
+    #[track_caller]
+    fn expect(&self, state: Protection, problems: &[&str]) {
+        let exposure = self.exposure();
+        let kinds: Vec<&str> = exposure.conditions.iter().map(|it| it.condition.name.as_str()).collect();
+        assert_eq!((exposure.services[0].protection(), &kinds[..]), (state, problems), "{exposure:?}");
+    }
+
+    fn changes(&self) -> Vec<(String, Value)> {
+        let changes = self.exposure().services.remove(0).changes;
+        changes.into_iter().map(|it| (it.target, serde_json::from_str(&it.json).unwrap())).collect()
+    }
+}
+
+fn agent(role: &str) -> AgentStatus {
+    AgentStatus { id: "node-1".into(), role: role.into(), connected: true, ..AgentStatus::default() }
+}
+
+#[test]
+fn traefik_with_its_defaults_behind_a_balancer_has_three_problems_and_gets_values_for_all() {
+    let mut site = Site::quiet();
+    (site.service.is_local, site.pod.access_log) = (false, Some(AccessLog::Off));
+    site.add_check(BALANCER, false);
+    (site.report.proxies, site.report.trusted_workloads) = (vec!["192.0.2.0/24".into()], vec!["shop/*".into()]);
+
+    site.expect(Protection::Unprotected, &["service.no_log", "service.hides_clients", "service.balancer"]);
+    let traefik = json!({
+        "accessLog": {"enabled": true, "format": "json"},
+        "service": {"spec": {"externalTrafficPolicy": "Local"}},
+        "ports": {"web": {"proxyProtocol": {"trustedIPs": [BALANCER]}}},
+    });
+    let logs = json!({"proxies": [BALANCER, "192.0.2.0/24"], "trusted_workloads": ["edge/traefik", "shop/*"]});
+    let expected = [
+        ("Helm values of the release traefik in edge".to_owned(), traefik),
+        ("Helm values of NetGuard".to_owned(), json!({"sensor": {"config": {"logs": logs}}})),
+    ];
+    assert_eq!(site.changes(), expected);
+
+    site.service.is_accepted = true;
+    site.expect(Protection::Unprotected, &[]);
+    assert!(site.exposure().services[0].accepted);
+}
+
+#[test]
+fn a_quiet_log_is_neither_accused_nor_protected_and_one_that_lacks_requests_is_named() {
+    let mut site = Site::quiet();
+    site.log.lacks_requests = true;
+    site.expect(Protection::NotYetSeen, &[]);
+
+    site.pod.access_log = None;
+    site.expect(Protection::Unprotected, &["service.no_log"]);
+
+    site.log.lacks_requests = false;
+    site.expect(Protection::NotYetSeen, &[]);
+}
+
+#[test]
+fn only_clients_of_its_own_ports_and_a_working_responder_protect_a_service() {
+    let mut site = Site::with_clients();
+    site.expect(Protection::Protected, &[]);
+
+    site.responder.connected = false;
+    site.expect(Protection::Unprotected, &[]);
+
+    (site.responder.connected, site.log.client_ports) = (true, vec![80, 30_081]);
+    site.expect(Protection::NotYetSeen, &[]);
+}
+
+#[test]
+fn the_policy_cluster_is_a_problem_only_where_it_hides_clients() {
+    let mut site = Site::with_clients();
+    site.service.is_local = false;
+    site.expect(Protection::Protected, &[]);
+
+    site.log.names_inside = true;
+    site.expect(Protection::Unprotected, &["service.hides_clients"]);
+
+    site.service.is_own = true;
+    site.expect(Protection::ScansAndFloodsOnly, &[]);
+
+    (site.service.is_own, site.service.ingress, site.log.pod) = (false, None, "edge/other".into());
+    site.expect(Protection::ScansAndFloodsOnly, &[]);
+}
+
+#[test]
+fn behind_a_balancer_it_is_protected_once_the_log_names_clients_and_the_proxy_enforces() {
+    let mut site = Site::with_clients();
+    site.add_check(BALANCER, true);
+    site.expect(Protection::Unprotected, &["service.balancer"]);
+
+    site.log.trusted = true;
+    site.expect(Protection::NotYetSeen, &[]);
+
+    site.log.names_proxy = true;
+    site.expect(Protection::Unprotected, &["service.balancer"]);
+
+    (site.log.names_proxied, site.log.names_inside, site.service.is_local) = (true, true, false);
+    site.expect(Protection::Unprotected, &["service.not_enforcing"]);
+
+    site.responder.serves_proxies = true;
+    site.expect(Protection::Protected, &[]);
+}
+
+#[test]
+fn nodes_and_pods_are_no_balancers() {
+    let mut site = Site::with_clients();
+    site.add_check("10.0.0.11", false);
+    site.log.unlisted_proxy = "10.244.1.9".into();
+    site.expect(Protection::Protected, &[]);
+}
+
+#[test]
+fn no_values_trust_a_public_address_or_a_server_that_may_log_a_header_of_its_clients() {
+    let mut site = Site::with_clients();
+    site.log.unlisted_proxy = "203.0.113.7".into();
+    site.expect(Protection::Unprotected, &["service.balancer"]);
+    assert_eq!(site.changes(), []);
+
+    (site.service.ingress, site.log.unlisted_proxy) = (None, BALANCER.into());
+    site.expect(Protection::Unprotected, &["service.balancer"]);
+    assert_eq!(site.changes(), []);
+}
+
+#[test]
+fn without_a_map_the_pod_is_named() {
+    let mut site = Site::with_clients();
+    site.log.unlisted_proxy = "10.0.0.11".into();
+
+    let conditions = site.exposure_in(&ClusterMap::default()).conditions;
+    let found: Vec<_> = conditions.iter().map(|it| (it.named[0].as_str(), it.condition.name.as_str())).collect();
+    assert_eq!(found, [("pods of edge/traefik", "service.hides_clients")]);
+}

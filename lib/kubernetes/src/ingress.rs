@@ -1,0 +1,92 @@
+//! Recognises the ingress controller behind a Service, and returns the values that it needs.
+
+mod controller;
+mod known;
+#[cfg(test)]
+mod tests;
+
+pub use controller::{Controller, Patch};
+
+use crate::object::{ObjectName, annotation, label};
+use controller::{Installation, Mark};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use known::{CONTROLLERS, ENVOY_GATEWAY_NAME, GATEWAY_NAME};
+use std::net::IpAddr;
+
+/// An ingress controller or a gateway, as it is installed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ingress {
+    /// Its row in the table of controllers.
+    row: usize,
+    release: Option<ObjectName>,
+    /// The Gateway for which the controller has created the Service, or else the Service itself.
+    gateway: ObjectName,
+    /// The names of the Service's TCP ports.
+    ports: Vec<String>,
+}
+
+impl Ingress {
+    /// Returns the controller of a Service with these labels and annotations, and TCP ports of these names.
+    #[must_use]
+    pub fn recognise(service: &ObjectMeta, ports: Vec<String>) -> Option<Self> {
+        let has = |mark: &Mark| match *mark {
+            Mark::Label(key, part) => label(service, key).is_some_and(|value| value.contains(part)),
+            Mark::Port(beginning) => ports.iter().any(|name| name.starts_with(beginning)),
+            Mark::ChartBefore(version) => chart_version(service).is_some_and(|found| found < version),
+        };
+        let row = CONTROLLERS.iter().position(|controller| controller.marks.iter().all(has))?;
+        let own = ObjectName::of(service);
+        let release = annotation(service, "meta.helm.sh/release-name").map(|name| {
+            let namespace = annotation(service, "meta.helm.sh/release-namespace");
+            ObjectName::new(namespace.unwrap_or(&own.namespace), name)
+        });
+        let gateway = ObjectName::new(
+            label(service, "gateway.envoyproxy.io/owning-gateway-namespace").unwrap_or(&own.namespace),
+            label(service, ENVOY_GATEWAY_NAME).or(label(service, GATEWAY_NAME)).unwrap_or(&own.name),
+        );
+        Some(Self { row, release, gateway, ports })
+    }
+
+    #[must_use]
+    pub fn controller(&self) -> &'static Controller {
+        &CONTROLLERS[self.row]
+    }
+
+    /// Returns what makes it write an access log that leads to blocks.
+    #[must_use]
+    pub fn access_log(&self) -> Vec<Patch> {
+        (self.controller().access_log)(&self.installation(&[]))
+    }
+
+    /// Returns what sets `externalTrafficPolicy: Local`.
+    #[must_use]
+    pub fn local_traffic(&self) -> Vec<Patch> {
+        (self.controller().local_traffic)(&self.installation(&[]))
+    }
+
+    /// Returns what makes it log the clients that these balancers name by the PROXY protocol, and that nobody else can.
+    #[must_use]
+    pub fn proxy_protocol(&self, balancers: &[IpAddr]) -> Vec<Patch> {
+        (self.controller().proxy_protocol)(&self.installation(balancers))
+    }
+
+    fn installation(&self, balancers: &[IpAddr]) -> Installation<'_> {
+        let controller = self.controller();
+        Installation {
+            release: match &self.release {
+                Some(release) => format!("the release {} in {}", release.name, release.namespace),
+                None => controller.name.to_owned(),
+            },
+            subchart: controller.subchart,
+            gateway: &self.gateway,
+            ports: &self.ports,
+            balancers: balancers.iter().map(ToString::to_string).collect(),
+        }
+    }
+}
+
+/// Returns the major version in a label such as `traefik-37.1.1_up37.1.0`.
+fn chart_version(service: &ObjectMeta) -> Option<u32> {
+    let (name_and_major, _) = label(service, "helm.sh/chart")?.split_once('.')?;
+    name_and_major.rsplit('-').next()?.parse().ok()
+}

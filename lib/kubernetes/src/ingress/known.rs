@@ -1,0 +1,209 @@
+//! The ingress controllers that NetGuard knows, with the labels and the values of their charts.
+//!
+//! Invariant: no values let another source than the named balancers choose the client in a line. So none turns on
+//! `X-Forwarded-For`, which a balancer of TCP passes on from any client.
+
+use super::controller::{
+    Controller, Installation,
+    Mark::{ChartBefore, Label, Port},
+    Patch,
+};
+use serde_json::{Map, Value, json};
+
+pub(super) const GATEWAY_NAME: &str = "gateway.networking.k8s.io/gateway-name";
+pub(super) const ENVOY_GATEWAY_NAME: &str = "gateway.envoyproxy.io/owning-gateway-name";
+const NAME: &str = "app.kubernetes.io/name";
+const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
+
+/// The first row whose marks a Service has counts.
+pub(super) static CONTROLLERS: [Controller; 11] = [
+    Controller {
+        marks: &[Label(NAME, "traefik"), ChartBefore(41)],
+        access_log: |it| it.values(json!({"logs": {"access": {"enabled": true, "format": "json"}}})),
+        ..TRAEFIK
+    },
+    TRAEFIK,
+    ENVOY_GATEWAY,
+    // Istio creates these for the Gateway API, without a chart.
+    Controller {
+        marks: &[Label("gateway.istio.io/managed", "gateway-controller")],
+        local_traffic: |it| {
+            let data = json!({"service": "spec: {externalTrafficPolicy: Local}"});
+            it.parameters("", "ConfigMap", json!({"apiVersion": "v1", "data": data}))
+        },
+        proxy_protocol: |it| vec![it.infrastructure(json!({"annotations": istio_proxy_protocol()})), istio_log()],
+        ..ISTIO
+    },
+    ISTIO,
+    HAPROXY_TECHNOLOGIES,
+    HAPROXY_INGRESS,
+    // The chart `kong/ingress` contains `kong/kong` under this name.
+    Controller { marks: &[Port("kong-proxy"), Label("helm.sh/chart", "gateway-")], subchart: Some("gateway"), ..KONG },
+    KONG,
+    NGINX_GATEWAY_FABRIC,
+    INGRESS_NGINX,
+];
+
+const TRAEFIK: Controller = Controller {
+    name: "Traefik",
+    marks: &[Label(NAME, "traefik")],
+    subchart: None,
+    logs_by_default: false,
+    requires_proxy_protocol: false,
+    access_log: |it| it.values(json!({"accessLog": {"enabled": true, "format": "json"}})),
+    local_traffic: |it| it.values(json!({"service": {"spec": {"externalTrafficPolicy": "Local"}}})),
+    proxy_protocol: |it| {
+        let port = |name: &String| (name.clone(), json!({"proxyProtocol": {"trustedIPs": it.balancers}}));
+        let ports: Map<String, Value> = it.ports.iter().map(port).collect();
+        it.values(json!({"ports": ports}))
+    },
+};
+
+const ENVOY_GATEWAY: Controller = Controller {
+    name: "Envoy Gateway",
+    marks: &[Label(MANAGED_BY, "envoy-gateway"), Label("app.kubernetes.io/component", "proxy")],
+    subchart: None,
+    logs_by_default: true,
+    requires_proxy_protocol: true,
+    access_log: envoy_proxy,
+    local_traffic: envoy_proxy,
+    proxy_protocol: |it| {
+        let gateway = json!({"group": "gateway.networking.k8s.io", "kind": "Gateway", "name": it.gateway.name});
+        let policy = json!({
+            "apiVersion": "gateway.envoyproxy.io/v1alpha1",
+            "spec": {"targetRefs": [gateway], "enableProxyProtocol": true},
+        });
+        [envoy_proxy(it), vec![it.object("ClientTrafficPolicy", policy)]].concat()
+    },
+};
+
+const ISTIO: Controller = Controller {
+    name: "Istio",
+    marks: &[Label("istio", ""), Port("status-port"), Port("http")],
+    subchart: None,
+    logs_by_default: false,
+    requires_proxy_protocol: true,
+    access_log: |_| vec![istio_log()],
+    local_traffic: |it| it.values(json!({"service": {"externalTrafficPolicy": "Local"}})),
+    proxy_protocol: |it| [it.values(json!({"podAnnotations": istio_proxy_protocol()})), vec![istio_log()]].concat(),
+};
+
+const HAPROXY_TECHNOLOGIES: Controller = Controller {
+    name: "HAProxy",
+    marks: &[Label(NAME, "kubernetes-ingress")],
+    subchart: None,
+    logs_by_default: false,
+    requires_proxy_protocol: false,
+    access_log: |it| {
+        let traffic = json!({"address": "stdout", "format": "raw", "facility": "daemon"});
+        it.values(json!({"controller": {"logging": {"traffic": traffic}}}))
+    },
+    local_traffic: controller_service,
+    proxy_protocol: |it| it.values(json!({"controller": {"config": {"proxy-protocol": it.balancers.join(",")}}})),
+};
+
+const HAPROXY_INGRESS: Controller = Controller {
+    name: "HAProxy Ingress",
+    marks: &[Label(NAME, "haproxy-ingress")],
+    subchart: None,
+    logs_by_default: false,
+    requires_proxy_protocol: false,
+    // In a container of its own, HAProxy logs to its output.
+    access_log: |it| it.values(json!({"controller": {"haproxy": {"enabled": true}}})),
+    local_traffic: controller_service,
+    // `use-proxy-protocol` would believe every source.
+    proxy_protocol: |it| {
+        let rule = format!("tcp-request connection expect-proxy layer4 if {{ src {} }}", it.balancers.join(" "));
+        it.values(json!({"controller": {"config": {"config-frontend": rule}}}))
+    },
+};
+
+const KONG: Controller = Controller {
+    name: "Kong",
+    marks: &[Port("kong-proxy")],
+    subchart: None,
+    logs_by_default: true,
+    requires_proxy_protocol: true,
+    access_log: |it| it.values(json!({"env": {"proxy_access_log": "/dev/stdout"}})),
+    local_traffic: |it| it.values(json!({"proxy": {"externalTrafficPolicy": "Local"}})),
+    proxy_protocol: |it| {
+        it.values(json!({
+            "env": {"trusted_ips": it.balancers.join(","), "real_ip_header": "proxy_protocol"},
+            "proxy": {"http": {"parameters": ["proxy_protocol"]}, "tls": {"parameters": ["http2", "proxy_protocol"]}},
+        }))
+    },
+};
+
+const NGINX_GATEWAY_FABRIC: Controller = Controller {
+    name: "NGINX Gateway Fabric",
+    // The label has the names of the release and of the GatewayClass.
+    marks: &[Label(GATEWAY_NAME, ""), Label(MANAGED_BY, "nginx")],
+    subchart: None,
+    logs_by_default: true,
+    requires_proxy_protocol: true,
+    access_log: |it| it.values(json!({"nginx": {"config": {"logging": {"accessLog": {"disable": false}}}}})),
+    local_traffic: |it| it.values(json!({"nginx": {"service": {"externalTrafficPolicy": "Local"}}})),
+    proxy_protocol: |it| {
+        let trusted: Vec<Value> =
+            it.balancers.iter().map(|address| json!({"type": "IPAddress", "value": address})).collect();
+        let rewrite = json!({"mode": "ProxyProtocol", "trustedAddresses": trusted});
+        it.values(json!({"nginx": {"config": {"rewriteClientIP": rewrite}}}))
+    },
+};
+
+const INGRESS_NGINX: Controller = Controller {
+    name: "ingress-nginx",
+    marks: &[Label(NAME, "ingress-nginx"), Port("http")],
+    subchart: None,
+    logs_by_default: true,
+    requires_proxy_protocol: true,
+    access_log: |it| it.values(json!({"controller": {"config": {"disable-access-log": "false"}}})),
+    local_traffic: controller_service,
+    proxy_protocol: |it| {
+        let config = json!({"use-proxy-protocol": "true", "proxy-real-ip-cidr": it.balancers.join(",")});
+        it.values(json!({"controller": {"config": config}}))
+    },
+};
+
+fn controller_service(installation: &Installation<'_>) -> Vec<Patch> {
+    installation.values(json!({"controller": {"service": {"externalTrafficPolicy": "Local"}}}))
+}
+
+/// Envoy accepts the PROXY protocol from every source. Its log therefore has to name the other end of the connection.
+fn envoy_fields() -> Value {
+    json!({
+        "start_time": "%START_TIME%",
+        "method": "%REQ(:METHOD)%",
+        "path": "%REQ(X-ENVOY-ORIGINAL-PATH?:PATH)%",
+        "response_code": "%RESPONSE_CODE%",
+        "authority": "%REQ(:AUTHORITY)%",
+        "user_agent": "%REQ(USER-AGENT)%",
+        "x_forwarded_for": "%REQ(X-FORWARDED-FOR)%",
+        "downstream_direct_remote_address": "%DOWNSTREAM_DIRECT_REMOTE_ADDRESS%",
+        "upstream_cluster": "%UPSTREAM_CLUSTER%",
+    })
+}
+
+/// A Gateway has only one such object, so it has all settings whichever is missing.
+fn envoy_proxy(installation: &Installation<'_>) -> Vec<Patch> {
+    let log = json!({
+        "format": {"type": "JSON", "json": envoy_fields()},
+        "sinks": [{"type": "File", "file": {"path": "/dev/stdout"}}],
+    });
+    let spec = json!({
+        "provider": {"type": "Kubernetes", "kubernetes": {"envoyService": {"externalTrafficPolicy": "Local"}}},
+        "telemetry": {"accessLog": {"settings": [log]}},
+    });
+    let object = json!({"apiVersion": "gateway.envoyproxy.io/v1alpha1", "spec": spec});
+    installation.parameters("gateway.envoyproxy.io", "EnvoyProxy", object)
+}
+
+fn istio_log() -> Patch {
+    let format = envoy_fields().to_string();
+    let mesh = json!({"accessLogFile": "/dev/stdout", "accessLogEncoding": "JSON", "accessLogFormat": format});
+    Patch::helm_values("istiod", json!({"meshConfig": mesh}))
+}
+
+fn istio_proxy_protocol() -> Value {
+    json!({"proxy.istio.io/config": "gatewayTopology: {proxyProtocol: {}}"})
+}

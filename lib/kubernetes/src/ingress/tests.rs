@@ -1,0 +1,69 @@
+use super::*;
+use serde_json::{Value, json};
+
+const NAME: &str = "app.kubernetes.io/name";
+
+fn recognise(labels: Value, ports: &[&str]) -> Option<Ingress> {
+    let annotations = json!({"meta.helm.sh/release-name": "front"});
+    let metadata = json!({"namespace": "edge", "name": "public", "labels": labels, "annotations": annotations});
+    Ingress::recognise(&serde_json::from_value(metadata).unwrap(), ports.iter().map(ToString::to_string).collect())
+}
+
+fn all_controllers() -> Vec<Ingress> {
+    let envoy = json!({"app.kubernetes.io/managed-by": "envoy-gateway", "app.kubernetes.io/component": "proxy"});
+    let services = [
+        (json!({NAME: "traefik", "helm.sh/chart": "traefik-37.1.1_up37.1.0"}), &["web"][..]),
+        (json!({NAME: "traefik", "helm.sh/chart": "traefik-41.0.0"}), &["web"]),
+        (envoy, &["http-80"]),
+        (json!({"gateway.istio.io/managed": "istio.io-gateway-controller"}), &["status-port", "http"]),
+        (json!({"istio": "ingressgateway"}), &["status-port", "http2", "https"]),
+        (json!({NAME: "kubernetes-ingress"}), &["http", "https", "stat"]),
+        (json!({NAME: "haproxy-ingress"}), &["http-80"]),
+        (json!({NAME: "gateway", "helm.sh/chart": "gateway-2.48.0"}), &["kong-proxy"]),
+        (json!({NAME: "kong", "helm.sh/chart": "kong-2.48.0"}), &["kong-proxy-tls"]),
+        (json!({GATEWAY_NAME: "public", "app.kubernetes.io/managed-by": "ngf-nginx"}), &["port-80"]),
+        (json!({NAME: "ingress-nginx"}), &["http", "https"]),
+    ];
+    services.into_iter().map(|(labels, ports)| recognise(labels, ports).unwrap()).collect()
+}
+
+#[test]
+fn each_controller_is_recognised_and_its_other_services_are_not() {
+    let rows: Vec<usize> = all_controllers().iter().map(|ingress| ingress.row).collect();
+    assert_eq!(rows, Vec::from_iter(0..CONTROLLERS.len()));
+
+    assert_eq!(recognise(json!({NAME: "kong"}), &["kong-manager"]), None);
+    assert_eq!(recognise(json!({"istio": "eastwestgateway"}), &["status-port", "tls", "tls-istiod"]), None);
+    assert_eq!(recognise(json!({NAME: "shop"}), &["http"]), None);
+}
+
+#[test]
+fn values_follow_the_version_and_the_nesting_of_the_chart() {
+    let all = all_controllers();
+    let values = |json| vec![Patch::helm_values("the release front in edge", json)];
+    let log = json!({"enabled": true, "format": "json"});
+
+    assert_eq!(all[0].access_log(), values(json!({"logs": {"access": log}})));
+    assert_eq!(all[1].access_log(), values(json!({"accessLog": log})));
+    assert_eq!(all[7].local_traffic(), values(json!({"gateway": {"proxy": {"externalTrafficPolicy": "Local"}}})));
+}
+
+#[test]
+fn no_values_let_a_stranger_name_the_client_of_a_line() {
+    for ingress in all_controllers() {
+        let patches = ingress.proxy_protocol(&[[10, 0, 8, 2].into()]);
+        let text: String = patches.iter().map(|patch| patch.json.to_string()).collect();
+
+        let is_limited = text.contains("10.0.8.2") || text.contains("downstream_direct_remote_address");
+        assert!(is_limited, "{}: {text}", ingress.controller().name);
+    }
+}
+
+#[test]
+fn patches_for_one_target_become_one() {
+    let haproxy = &all_controllers()[6];
+    let joined = Patch::joined([haproxy.access_log(), haproxy.local_traffic()].concat());
+
+    let values = json!({"haproxy": {"enabled": true}, "service": {"externalTrafficPolicy": "Local"}});
+    assert_eq!(joined, [Patch::helm_values("the release front in edge", json!({"controller": values}))]);
+}

@@ -1,0 +1,31 @@
+//! What the sources in the log of a pod have been, which shows whether its attackers can be blocked.
+
+use netguard_core::time::Timestamp;
+use netguard_proto::convert::MAX_CLIENT_PORTS;
+use std::collections::BTreeSet;
+
+/// The times are those of the latest lines.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct PodSources {
+    /// A request, a login, or a line in an unknown format.
+    pub(super) request_at: Option<Timestamp>,
+    /// Any other line, such as that about a failed handshake.
+    pub(super) message_at: Option<Timestamp>,
+    /// A source that may be a node, a balancer or a pod.
+    pub(super) inside_at: Option<Timestamp>,
+    /// A listed proxy that names no client, and a client that one names.
+    pub(super) proxy_at: Option<Timestamp>,
+    pub(super) proxied_at: Option<Timestamp>,
+    /// The ports of this host through which the named clients have connected.
+    pub(super) client_ports: BTreeSet<u16>,
+    /// The remedy if a client can have chosen the source of the latest request.
+    pub(super) forgeable: Option<&'static str>,
+}
+
+impl PodSources {
+    pub(super) fn add_client(&mut self, port: u16) {
+        if self.client_ports.len() < MAX_CLIENT_PORTS {
+            self.client_ports.insert(port);
+        }
+    }
+}
