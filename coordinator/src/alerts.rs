@@ -23,9 +23,13 @@ use netguard_core::{
     alert::{AlertChange, Collector},
     trace::TraceParent,
 };
+use netguard_kubernetes::ClusterMap;
 use netguard_ledger::{Actor, AlertCommand, Command, Outcome, RequestId};
 use std::time::Duration;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep, sleep_until},
+};
 use tokio_stream::StreamExt as _;
 
 /// Pause between two commands, unless there is a new problem. A long attack changes its alert all the time.
@@ -41,7 +45,13 @@ const FIRST_EVENTS: Duration = Duration::from_secs(60);
 const MAX_CHANGES: usize = 60;
 
 /// Records alerts while this coordinator is the leader.
-pub(crate) async fn record(consensus: Consensus, agents: Agents, events: EventHub, content: ContentHub) {
+pub(crate) async fn record(
+    consensus: Consensus,
+    agents: Agents,
+    events: EventHub,
+    content: ContentHub,
+    cluster_map: watch::Receiver<ClusterMap>,
+) {
     let (mut applied, mut cluster) = (consensus.applied(), consensus.cluster());
     loop {
         applied.mark_unchanged();
@@ -49,7 +59,8 @@ pub(crate) async fn record(consensus: Consensus, agents: Agents, events: EventHu
         if is_leader(&consensus) {
             // The position has to include the events that an earlier leader recorded.
             if consensus.ensure_linearizable().await.is_ok() {
-                let (recorder, stream) = Recorder::start(&consensus, &agents, &events, &content);
+                let (recorder, stream) =
+                    Recorder::start(&consensus, &agents, &events, &content, &cluster_map);
                 recorder.run(stream).await;
             }
             sleep(RETRY_PAUSE).await;
@@ -89,13 +100,20 @@ impl Recorder {
         agents: &Agents,
         events: &EventHub,
         content: &ContentHub,
+        cluster_map: &watch::Receiver<ClusterMap>,
     ) -> (Self, EventStream) {
         let stored = consensus.ledger().alerts_read_to().to_owned();
         let stream = match stored.parse() {
             Ok(position) => events.subscribe(Some(position)),
             Err(_) => events.subscribe_since(wall_clock::now().saturating_sub(FIRST_EVENTS)),
         };
-        let current = CurrentState::new(consensus.clone(), agents.clone(), events.clone(), content.clone());
+        let current = CurrentState::new(
+            consensus.clone(),
+            agents.clone(),
+            events.clone(),
+            content.clone(),
+            cluster_map.clone(),
+        );
         let recorder = Self {
             consensus: consensus.clone(),
             stored,

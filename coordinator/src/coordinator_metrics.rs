@@ -4,6 +4,7 @@
 use crate::{caller::Sessions, enforcement::agents::Agents};
 use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::{
+    alert::Problem,
     decision::{Decision, Origin, Verb},
     identity::Role,
 };
@@ -160,6 +161,7 @@ impl Collector for ClusterCollector {
         let kind = changes.metric_type();
         changes.encode(encoder.encode_descriptor("raft_leader_changes", help, None, kind)?)?;
         encode_agents(&mut encoder, &ledger)?;
+        encode_alerts(&mut encoder, &ledger)?;
         encode_quality(&mut encoder, ledger.quality())?;
         encode_decisions(&mut encoder, ledger.decisions())
     }
@@ -203,6 +205,22 @@ fn encode_agents(encoder: &mut DescriptorEncoder<'_>, ledger: &Ledger) -> Result
         }
     }
     Ok(())
+}
+
+/// Encodes the number of open alerts for each kind of problem.
+fn encode_alerts(encoder: &mut DescriptorEncoder<'_>, ledger: &Ledger) -> Result<(), Error> {
+    let now = wall_clock::now();
+    let open = ledger.alerts().iter().filter(|alert| alert.is_open(now));
+    let mut counts: BTreeMap<&str, u64> = Problem::ALL.iter().map(|problem| (problem.kind, 0)).collect();
+    for problem in open.filter_map(|alert| Problem::of_kind(&alert.kind)) {
+        *counts.entry(problem.kind).or_default() += 1;
+    }
+    let help = "Open alerts about problems of the protection, by kind";
+    let mut family =
+        encoder.encode_descriptor("alerts_open", help, None, ConstGauge::new(0_u64).metric_type())?;
+    counts
+        .into_iter()
+        .try_for_each(|(kind, count)| ConstGauge::new(count).encode(family.encode_family(&[("kind", kind)])?))
 }
 
 /// Encodes yesterday's figures.

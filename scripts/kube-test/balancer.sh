@@ -5,10 +5,10 @@ source scripts/kube-test/customers.sh
 # At this NodePort, the server sees the addresses of clients.
 direct_http=$(address_of_node 2):30081
 
-# run_balancer ADDRESS HTTP_NODE_PORT HTTPS_NODE_PORT: starts a job that passes on connections at the ports 80 and 443, and
+# run_balancer ADDRESS HTTP_NODE_PORT HTTPS_NODE_PORT [OPTION…]: starts a job that passes on connections at the ports 80 and 443, and
 # requests with X-Forwarded-For at port 8080.
 run_balancer() {
-    BALANCER=$1 HTTP_PORT=$2 HTTPS_PORT=$3 nsenter --net=/run/netns/balancers haproxy -f "$here/config/haproxy.cfg" \
+    BALANCER=$1 HTTP_PORT=$2 HTTPS_PORT=$3 nsenter --net=/run/netns/balancers haproxy -f "$here/config/haproxy.cfg" "${@:4}" \
         &>"$work/haproxy-$1.log" &
 }
 

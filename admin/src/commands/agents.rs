@@ -278,6 +278,7 @@ pub(super) async fn list(
         order: args.sort.unwrap_or_default(),
         page: args.page.unwrap_or_default(),
         limit,
+        with_exposed_services: matches!(listing, Listing::Services),
         ..HostQuery::default()
     };
     let needs_exact_name = query.coordinator != 0
@@ -287,7 +288,7 @@ pub(super) async fn list(
     let HostPage { next_page, total, hosts, .. } = &page;
     match listing {
         Listing::Services => {
-            let list = super::services::with_websites(Services::from(Hosts::from(listed)), cluster).await;
+            let list = super::services::with_websites(Services::from(listed), cluster).await;
             output.show(&Paged { list, next_page })?
         }
         Listing::Hosts => output.show(&Paged { list: Hosts::from(listed), next_page })?,

@@ -7,7 +7,7 @@ use crate::{
     output::{View, table},
 };
 use netguard_proto::{
-    json::{ServiceOnHost, Services},
+    json::{ExposedService, ServiceOnHost, Services},
     v1::WebsiteConnection,
 };
 use serde::Serialize;
@@ -57,8 +57,61 @@ pub fn describe_services(list: &Services) -> String {
             text += &format!("\n  ! {}", one_line(&remedy));
         }
     }
-    if list.services.iter().any(|it| !it.service.remedy.is_empty() && !it.service.accepted) {
+    if !list.kubernetes.is_empty() {
+        text += &format!("\n\n{}", describe_exposed(&list.kubernetes));
+    }
+    let has_remedy = list.services.iter().any(|it| !it.service.remedy.is_empty() && !it.service.accepted);
+    if has_remedy || list.kubernetes.iter().any(ExposedService::needs_remedy) {
         text += "\nYou can also accept a service as it is: see docs/services.md.";
     }
     text
+}
+
+/// Returns a table of the Services of Kubernetes, followed by their remedies and values.
+fn describe_exposed(services: &[ExposedService]) -> String {
+    let rows = services.iter().map(|service| {
+        let accepted = if service.accepted { " (accepted)" } else { "" };
+        [
+            service.name.clone(),
+            service.service_type.clone(),
+            service.addresses.join(","),
+            service.port_list(),
+            service.program.clone(),
+            format!("{}{accepted}", service.state.words()),
+            service.why.clone(),
+        ]
+    });
+    let mut text = table(["SERVICE", "TYPE", "ADDRESSES", "PORTS", "PROGRAM", "STATE", "REASON"], rows);
+    for service in services.iter().filter(|service| service.needs_remedy()) {
+        text += &format!("\n  ! {}: {}", one_line(&service.name), one_line(&service.remedy));
+        for change in &service.changes {
+            text += &format!("\n    {}:\n      {}", one_line(&change.target), one_line(&change.json));
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use netguard_proto::v1;
+
+    #[test]
+    fn an_exposed_service_is_a_row_with_its_values_below() {
+        let service = v1::ExposedService {
+            name: "edge/traefik".into(),
+            r#type: "NodePort".into(),
+            ports: vec![v1::ExposedPort { port: 80, node_port: 30_080, protocol: "tcp".into() }],
+            why: "no log".into(),
+            remedy: "turn it on".into(),
+            changes: vec![v1::ServiceChange { target: "Helm values".into(), json: "{}".into() }],
+            ..v1::ExposedService::default()
+        };
+        assert_eq!(
+            describe_exposed(&[service.into()]),
+            "SERVICE       TYPE      ADDRESSES  PORTS         PROGRAM  STATE        REASON\n\
+             edge/traefik  NodePort  -          80:30080/tcp  -        unprotected  no log\n  \
+             ! edge/traefik: turn it on\n    Helm values:\n      {}"
+        );
+    }
 }

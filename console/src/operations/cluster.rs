@@ -11,8 +11,8 @@ use netguard_proto::{
     hosts::{InvalidQuery, select},
     json::{AuditEntry, Flows, Host, Hosts, Rollouts, Services, Session, Status},
     v1::{
-        AuditFilter, GetSessionRequest, GetStatusRequest, HostQuery, ListAgentsRequest, ListAuditRequest,
-        ListFlowsRequest, ListRolloutsRequest,
+        AuditFilter, GetSessionRequest, GetStatusRequest, HostQuery, ListAgentsRequest, ListAgentsResponse,
+        ListAuditRequest, ListFlowsRequest, ListRolloutsRequest,
     },
 };
 use schemars::JsonSchema;
@@ -51,45 +51,36 @@ pub(super) struct HostList {
     next: String,
 }
 
+impl From<HostList> for HostQuery {
+    fn from(list: HostList) -> Self {
+        Self {
+            search: list.search,
+            state: list.state,
+            problem: list.problem,
+            version: list.version,
+            coordinator: list.coordinator.unwrap_or_default(),
+            log: list.log,
+            service: list.service,
+            order: list.sort,
+            limit: Some(list.limit.0),
+            page: list.next,
+            ..Self::default()
+        }
+    }
+}
+
 pub(super) async fn list_hosts(context: Context, query: HostList) -> Result<Page<Hosts>, Failure> {
-    let HostList {
-        search,
-        state,
-        problem,
-        version,
-        coordinator,
-        log,
-        service,
-        sort: order,
-        limit,
-        next: page,
-    } = query;
-    let (coordinator, limit) = (coordinator.unwrap_or_default(), Some(limit.0));
-    read_hosts(
-        &context,
-        HostQuery {
-            search,
-            state,
-            problem,
-            version,
-            coordinator,
-            log,
-            service,
-            order,
-            limit,
-            page,
-            ..HostQuery::default()
-        },
-    )
-    .await
+    read_hosts(&context, query.into()).await
 }
 
 pub(super) async fn list_services(context: Context, query: HostList) -> Result<Page<Services>, Failure> {
-    let Page { list, next } = list_hosts(context, query).await?;
-    Ok(Page { list: list.into(), next })
+    read_hosts(&context, HostQuery { with_exposed_services: true, ..query.into() }).await
 }
 
-async fn read_hosts(context: &Context, query: HostQuery) -> Result<Page<Hosts>, Failure> {
+async fn read_hosts<T: From<ListAgentsResponse>>(
+    context: &Context,
+    query: HostQuery,
+) -> Result<Page<T>, Failure> {
     // Selecting from no hosts checks the query.
     select(Vec::new(), &query).map_err(|error| match error {
         InvalidQuery::Page => Failure::at("next", error.to_string()),
@@ -112,7 +103,7 @@ pub(super) struct HostName {
 
 pub(super) async fn get_host(context: Context, HostName { name }: HostName) -> Result<Host, Failure> {
     let query = HostQuery { names: vec![name], ..HostQuery::default() };
-    let host = read_hosts(&context, query).await?.list.hosts.pop();
+    let host = read_hosts::<Hosts>(&context, query).await?.list.hosts.pop();
     host.ok_or_else(|| Failure::new(StatusCode::NOT_FOUND, "there is no host with this name"))
 }
 

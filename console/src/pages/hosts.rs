@@ -3,6 +3,7 @@
 pub(super) mod add;
 pub(super) mod capture;
 mod cluster;
+mod exposed;
 mod host;
 mod manage;
 mod rollouts;
@@ -169,6 +170,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
             @if let Err(problem) = &report { p.hint { "Attacks cannot be counted. " (problem.explanation()) } }
             (pages(&view, number, all.total as usize))
         }
+        (exposed::section(&all.exposed_services))
         div.columns { (cluster::coordinators(&status)) (rollouts::list(&visitor, &rollouts)) }
         (add::section(&visitor, &status))
         (add::open_tokens(&visitor).await)
@@ -216,6 +218,7 @@ fn query(view: &View, number: usize, report: Option<&Report>) -> HostQuery {
             view.get("coordinator").parse().unwrap_or(u64::MAX)
         },
         with_decoys: true,
+        with_exposed_services: true,
         order: order.to_owned(),
         descending,
         ranking: ranked.into_iter().map(|row| row.key.clone()).collect(),

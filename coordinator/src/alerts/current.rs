@@ -2,7 +2,7 @@
 
 use super::{standing, widespread};
 use crate::{
-    conditions::UNCONFIRMED_NETWORKS,
+    conditions::{Exposure, UNCONFIRMED_NETWORKS},
     content::{ContentHub, incomplete_packs},
     enforcement::agents::{Agents, Fleet},
     events::EventHub,
@@ -17,9 +17,11 @@ use netguard_core::{
     shard::NodeId,
     time::Timestamp,
 };
+use netguard_kubernetes::ClusterMap;
 use netguard_ledger::{Agent, OutputActivity, OutputState};
 use netguard_proto::convert::AgentStatus;
 use std::{collections::BTreeMap, time::Duration};
+use tokio::sync::watch;
 
 /// An output without a fault that no relay has reported for this time was probably removed intentionally.
 const REMOVED_AFTER: Duration = Duration::from_secs(7 * 86_400);
@@ -32,6 +34,7 @@ pub(super) struct CurrentState {
     agents: Agents,
     events: EventHub,
     content: ContentHub,
+    cluster_map: watch::Receiver<ClusterMap>,
     standing: StandingConditions,
     /// The time since which this coordinator has observed the others.
     since: Timestamp,
@@ -43,7 +46,13 @@ pub(super) struct CurrentState {
 }
 
 impl CurrentState {
-    pub(super) fn new(consensus: Consensus, agents: Agents, events: EventHub, content: ContentHub) -> Self {
+    pub(super) fn new(
+        consensus: Consensus,
+        agents: Agents,
+        events: EventHub,
+        content: ContentHub,
+        cluster_map: watch::Receiver<ClusterMap>,
+    ) -> Self {
         let since = wall_clock::now();
         let standing = StandingConditions::new(since);
         Self {
@@ -51,6 +60,7 @@ impl CurrentState {
             agents,
             events,
             content,
+            cluster_map,
             standing,
             since,
             coordinators: BTreeMap::new(),
@@ -117,6 +127,8 @@ impl CurrentState {
         let mut found = standing::of_cluster(&ledger, live, self.agents.components().may_have_relay(), now);
         found.extend(live.connected().flat_map(standing::of_host));
         found.extend(incomplete_packs(&ledger, &self.content).iter().map(standing::of_pack));
+        let map = self.cluster_map.borrow().clone();
+        found.extend(standing::of_services(Exposure::of(&map, live, now)));
         found.extend(standing::of_clocks(&self.consensus.clock_differences(), voters));
         found
     }

@@ -1,7 +1,9 @@
 //! Lists the problems of the status that no event reports, for their alerts.
 
 use crate::{
-    conditions::{DECISIONS_FULL, EVIDENCE_IGNORED, HostCondition, of_components, of_decoy, of_ledger},
+    conditions::{
+        DECISIONS_FULL, EVIDENCE_IGNORED, Exposure, HostCondition, of_components, of_decoy, of_ledger,
+    },
     content::IncompletePack,
     enforcement::agents::Fleet,
 };
@@ -52,6 +54,15 @@ pub(super) fn of_cluster(
         StandingCondition { severity, component: String::new(), ..found }
     });
     reported.iter().map(convert).chain(derived).collect()
+}
+
+/// Returns the conditions of exposed Services. A summary has no room for their values.
+pub(super) fn of_services(exposure: Exposure) -> impl Iterator<Item = StandingCondition> {
+    exposure.conditions.into_iter().map(|found| {
+        let (kind, service) = (found.condition.name, found.named.join(", "));
+        let summary = format!("{service}: {}", Problem::describe(&kind));
+        StandingCondition { patience: PATIENCE, ..warning(&kind, Concern::Cluster, &service, summary) }
+    })
 }
 
 /// Returns the conditions of a connected agent or coordinator, except those that sensors and responders report as events.

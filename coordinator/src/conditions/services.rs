@@ -119,7 +119,8 @@ fn of_other_pods(reports: &Reports<'_>, exposed_pods: &BTreeSet<String>) -> Vec<
     let mut found = BTreeMap::new();
     for log in reports.logs().filter(|log| !log.accepted && !exposed_pods.contains(&log.pod)) {
         if log.lacks_requests {
-            let what = "it answers requests that its log does not have: let it write an access log to its output";
+            let what =
+                "it answers requests that its log does not have: let it write an access log to its output";
             found.insert((&log.workload, NO_LOG), what.to_owned());
         }
         if let Some(proxy) = reports.outside_proxy(log) {
@@ -130,5 +131,8 @@ fn of_other_pods(reports: &Reports<'_>, exposed_pods: &BTreeSet<String>) -> Vec<
             found.insert((&log.workload, HIDES_CLIENTS), what);
         }
     }
-    found.into_iter().map(|((workload, kind), what)| condition(format!("pods of {workload}"), kind, what)).collect()
+    found
+        .into_iter()
+        .map(|((workload, kind), what)| condition(format!("pods of {workload}"), kind, what))
+        .collect()
 }

@@ -176,7 +176,13 @@ impl EvidencePipeline {
                 .run_until_cancelled_owned(rollouts::finish_reverts(pipeline.consensus.clone())),
         );
         let (consensus, agents) = (pipeline.consensus.clone(), pipeline.agents.clone());
-        let alert_task = alerts::record(consensus, agents, pipeline.events.clone(), pipeline.content.clone());
+        let alert_task = alerts::record(
+            consensus,
+            agents,
+            pipeline.events.clone(),
+            pipeline.content.clone(),
+            pipeline.cluster_map(),
+        );
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(alert_task));
         Ok(pipeline)
     }

@@ -8,7 +8,8 @@ pub mod request;
 mod watch;
 
 pub use map::{
-    ClusterMap, ENFORCE_LABEL, Endpoint, EndpointPort, EndpointSlice, Fault, Node, ObjectName, Pod, Service,
-    ServicePorts, ServiceType, Workload,
+    ACCEPT_ANNOTATION, AccessLog, ClusterMap, Controller, ENFORCE_LABEL, Endpoint, EndpointPort,
+    EndpointSlice, Fault, Ingress, Node, ObjectName, Patch, Pod, Service, ServicePorts, ServiceType,
+    Workload,
 };
 pub use watch::watch;

@@ -1,20 +1,24 @@
 //! Answers what an address and a port are in the cluster.
 
+mod access_log;
 mod endpoints;
 mod entry;
+mod ingress;
 mod namespace;
 mod node;
 mod pod;
 mod pods;
 mod service;
 
+pub use access_log::AccessLog;
 pub use endpoints::{Endpoint, EndpointPort, EndpointSlice};
 pub use entry::ObjectName;
 pub(crate) use entry::{Change, Entry, Table};
+pub use ingress::{Controller, Ingress, Patch};
 pub use namespace::ENFORCE_LABEL;
 pub use node::Node;
 pub use pod::{Pod, Workload};
-pub use service::{Service, ServicePorts, ServiceType};
+pub use service::{ACCEPT_ANNOTATION, Service, ServicePorts, ServiceType};
 
 use namespace::EnforcedNamespace;
 use netguard_core::{net::Prefix, time::Timestamp};

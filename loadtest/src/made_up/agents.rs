@@ -235,7 +235,8 @@ async fn start_sensor(
     };
     let services =
         std::iter::once(service("sshd", 22)).chain(WEB.contains(&host).then(|| service("nginx", 443)));
-    let report = netguard_proto::convert::LogReport { logs: logs.collect(), services: services.collect(), pods: None };
+    let report =
+        netguard_proto::convert::LogReport { logs: logs.collect(), services: services.collect(), pods: None };
     let (_, logs) = watch::channel(report);
     let settings = UplinkSettings {
         sensor,

@@ -395,6 +395,18 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="NetGuardCoverage"}', value: 1 }]
+  - name: NetGuardServiceUnprotected
+    interval: 1m
+    input_series:
+      - { series: 'netguard_raft_leader_known{instance="c1"}', values: '1x60' }
+      - { series: 'netguard_alerts_open{instance="c1",kind="service.no_log"}', values: '1x60' }
+      - { series: 'netguard_alerts_open{instance="c2",kind="service.no_log"}', values: '1x60' }
+      - { series: 'netguard_alerts_open{instance="c1",kind="service.balancer"}', values: '0x60' }
+      - { series: 'netguard_alerts_open{instance="c1",kind="feed.failing"}', values: '1x60' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="NetGuardServiceUnprotected"}', value: 1 }]
   - name: NetGuardRulesBypassed
     interval: 1m
     input_series:

@@ -136,8 +136,12 @@ mod tests {
     #[test]
     fn both_lists_of_services_are_read() {
         let services = |count| vec![v1::ServiceStatus::default(); count];
-        let wire = v1::LogReport { logs: vec![], services: services(32), more_services: services(8), pods: None };
-        assert_eq!(LogReport::try_from(wire), Ok(LogReport { logs: vec![], services: services(40), pods: None }));
+        let wire =
+            v1::LogReport { logs: vec![], services: services(32), more_services: services(8), pods: None };
+        assert_eq!(
+            LogReport::try_from(wire),
+            Ok(LogReport { logs: vec![], services: services(40), pods: None })
+        );
     }
 
     #[test]
@@ -157,8 +161,9 @@ mod tests {
             ..v1::LogStatus::default()
         };
         let service = v1::ServiceStatus { name: "a\u{1b}[2J".into(), ..v1::ServiceStatus::default() };
-        let read =
-            |logs, services| LogReport::try_from(v1::LogReport { logs, services, more_services: vec![], pods: None });
+        let read = |logs, services| {
+            LogReport::try_from(v1::LogReport { logs, services, more_services: vec![], pods: None })
+        };
         let report = read(vec![status("/a\u{1b}[2J.log")], vec![service.clone()]).unwrap();
         assert!(!report.logs[0].log.contains('\u{1b}'), "{report:?}");
         assert!(!report.services[0].name.contains('\u{1b}'), "{report:?}");

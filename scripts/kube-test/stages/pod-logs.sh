@@ -31,7 +31,6 @@ eventually "the sensor has found the log of nginx by itself" prints "^logs .*sho
 
 hidden=$(new_client)
 inject "$hidden" "$balanced" {a..j}
-eventually "behind a Service that hides clients, status names the setting" prints "externalTrafficPolicy: Local" admin status
 
 # The third injection reaches the threshold for strangers.
 attacker=$(new_client)

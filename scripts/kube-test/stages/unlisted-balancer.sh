@@ -6,7 +6,7 @@ start_balancer
 
 probe "$by_tcp"
 probe "$by_http"
-eventually "status says that the Service hides its clients" prints "externalTrafficPolicy: Local" admin status
+eventually "status says that the Service hides its clients" prints "shop/hides-clients: .*externalTrafficPolicy: Local" admin status
 check_direct_probes_are_blocked
 check_nobody_is_harmed
 

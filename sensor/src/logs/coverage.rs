@@ -224,7 +224,8 @@ impl Coverage {
         // The forwarded ports of a node lead to Services and pods, which the coordinators know.
         if !reads_pods {
             for number in self.ports.forwarded(&ports, &activity, now()) {
-                ports.push(OpenPort { owner: Owner::Forwarded, ..comparison.unknown_port(number, false, "") });
+                ports
+                    .push(OpenPort { owner: Owner::Forwarded, ..comparison.unknown_port(number, false, "") });
             }
         }
         for port in &mut ports {

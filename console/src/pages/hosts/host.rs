@@ -16,7 +16,7 @@ use maud::{Markup, html};
 use netguard_core::logs::Protection;
 use netguard_core::{alert::AGENT_GONE, logs::LogState, net::Prefix};
 use netguard_proto::{
-    json::{Alert, Blocklist, Hosts, ServiceOnHost, Services, Status},
+    json::{Alert, Blocklist, ServiceOnHost, Services, Status},
     v1::{
         Agent, GetReportRequest, HostQuery, ListAgentsResponse, ListAlertsRequest, ListDecisionsRequest,
         ListFlowsRequest, ListPausesRequest, LogStatus, Selection,
@@ -236,8 +236,7 @@ fn responder_facts(host: &Host<'_>, agent: &Agent, revision: u64) -> Markup {
 
 fn services(agents: &[Agent]) -> Markup {
     let agents = agents.iter().filter(|agent| agent.role != "decoy" && !agent.revoked).cloned().collect();
-    let services =
-        Services::from(Hosts::from(ListAgentsResponse { agents, ..ListAgentsResponse::default() })).services;
+    let services = Services::from(ListAgentsResponse { agents, ..ListAgentsResponse::default() }).services;
     if services.is_empty() {
         return html! {};
     }

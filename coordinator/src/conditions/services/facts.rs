@@ -42,14 +42,14 @@ pub(super) struct Facts<'a> {
 
 impl<'a> Reports<'a> {
     pub(super) fn new(map: &'a ClusterMap, fleet: &'a Fleet, now: Timestamp) -> Self {
-        let mut reports = Self { map, fleet, now, checks: BTreeMap::new() };
+        let mut checks: BTreeMap<u32, BTreeMap<IpAddr, bool>> = BTreeMap::new();
         // Only nodes have node ports.
         let of_nodes = map.nodes().filter_map(|node| pod_logs(fleet, &node.name));
         for check in of_nodes.flat_map(|report| &report.checks) {
-            let Some(source) = reports.outside(&check.source) else { continue };
-            *reports.checks.entry(check.port).or_default().entry(source).or_insert(true) &= check.listed;
+            let Ok(source) = check.source.parse() else { continue };
+            *checks.entry(check.port).or_default().entry(source).or_insert(true) &= check.listed;
         }
-        reports
+        Self { map, fleet, now, checks }
     }
 
     pub(super) fn logs(&self) -> impl Iterator<Item = &'a PodLog> {
@@ -59,27 +59,27 @@ impl<'a> Reports<'a> {
 
     /// Returns the source that may hide the clients in a log, unless it is a node or a pod.
     pub(super) fn outside_proxy(&self, log: &PodLog) -> Option<IpAddr> {
-        self.outside(&log.unlisted_proxy)
+        log.unlisted_proxy.parse().ok().filter(|proxy| !self.is_of_cluster(*proxy))
     }
 
-    fn outside(&self, address: &str) -> Option<IpAddr> {
-        let address = address.parse().ok()?;
-        let is_of_cluster = self.map.node_within(Prefix::host(address)).is_some()
+    fn is_of_cluster(&self, address: IpAddr) -> bool {
+        self.map.node_within(Prefix::host(address)).is_some()
             || self.map.pod_at(address, self.now).is_some()
-            || self.map.nodes().flat_map(|node| &node.pod_networks).any(|network| network.contains(address));
-        (!is_of_cluster).then_some(address)
+            || self.map.nodes().flat_map(|node| &node.pod_networks).any(|network| network.contains(address))
     }
 
     pub(super) fn about(&self, service: &'a Service) -> Facts<'a> {
         let map = self.map;
         let endpoints = map.endpoints(&service.name).flat_map(|slice| &slice.endpoints);
         let names: BTreeSet<&str> = endpoints.filter_map(|endpoint| endpoint.pod.as_deref()).collect();
-        let pods = names.into_iter().filter_map(|name| map.pod(&ObjectName::new(&service.name.namespace, name)));
+        let pods =
+            names.into_iter().filter_map(|name| map.pod(&ObjectName::new(&service.name.namespace, name)));
         let pods: Vec<&Pod> = pods.map(|pod| &**pod).filter(|pod| !pod.is_terminating).collect();
         let logs: Vec<_> = pods.iter().filter_map(|pod| Some((*pod, self.log_of(pod)?))).collect();
         let (mut declared, mut undeclared) = (BTreeSet::new(), BTreeSet::new());
         let node_ports = service.ports.iter().filter_map(|ports| ports.node_port);
-        for (source, is_listed) in node_ports.filter_map(|port| self.checks.get(&u32::from(port))).flatten() {
+        let checks = node_ports.filter_map(|port| self.checks.get(&u32::from(port))).flatten();
+        for (source, is_listed) in checks.filter(|(source, _)| !self.is_of_cluster(**source)) {
             let sources = if *is_listed { &mut declared } else { &mut undeclared };
             sources.insert(*source);
         }
@@ -91,7 +91,9 @@ impl<'a> Reports<'a> {
     fn log_of(&self, pod: &Pod) -> Option<&'a PodLog> {
         let name = pod.name.to_string();
         let own = pod_logs(self.fleet, &pod.node)?.logs.iter().filter(|log| log.pod == name);
-        own.max_by_key(|log| (!log.client_ports.is_empty() || log.names_proxied, log.has_requests, log.lacks_requests))
+        own.max_by_key(|log| {
+            (!log.client_ports.is_empty() || log.names_proxied, log.has_requests, log.lacks_requests)
+        })
     }
 }
 
@@ -125,7 +127,8 @@ impl Facts<'_> {
     /// Whether a log has named a client that came through this Service, and not through another one of the same pods.
     pub(super) fn names_direct_clients(&self) -> bool {
         let service = self.service;
-        let has_address = !service.load_balancer_addresses.is_empty() || !service.external_addresses.is_empty();
+        let has_address =
+            !service.load_balancer_addresses.is_empty() || !service.external_addresses.is_empty();
         let node_ports = service.ports.iter().filter_map(|ports| ports.node_port);
         let mut own = node_ports.chain(self.tcp_ports().filter(|_| has_address));
         own.any(|port| self.any_log(|log| log.client_ports.contains(&u32::from(port))))

@@ -28,7 +28,12 @@ pub(super) struct Finding {
 }
 
 impl Finding {
-    fn new(kind: &'static str, why: impl Into<String>, remedy: impl Into<String>, patches: Vec<Patch>) -> Self {
+    fn new(
+        kind: &'static str,
+        why: impl Into<String>,
+        remedy: impl Into<String>,
+        patches: Vec<Patch>,
+    ) -> Self {
         Self { kind, why: why.into(), remedy: remedy.into(), patches: Patch::joined(patches) }
     }
 }
@@ -41,7 +46,10 @@ impl Facts<'_> {
             return of_log.into_iter().collect();
         }
         let of_balancers = self.undeclared_balancer().or_else(|| self.unnamed_clients());
-        [of_log, self.hidden_clients(), of_balancers.or_else(|| self.unenforced_blocks())].into_iter().flatten().collect()
+        [of_log, self.hidden_clients(), of_balancers.or_else(|| self.unenforced_blocks())]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     fn patches(&self, of: impl FnOnce(&Ingress) -> Vec<Patch>) -> Vec<Patch> {
@@ -74,7 +82,9 @@ impl Facts<'_> {
             return Some(Finding::new(NO_LOG, why, "let it log requests to its output", patches));
         }
         if is_set(AccessLog::Text) {
-            let why = format!("clients can write whole lines into the access log of {program}, so nobody is blocked");
+            let why = format!(
+                "clients can write whole lines into the access log of {program}, so nobody is blocked"
+            );
             return Some(Finding::new(NO_LOG, why, "let it log JSON", patches));
         }
         // The sensor reports this too, but does not know the values.
@@ -87,7 +97,8 @@ impl Facts<'_> {
     fn unconfirmed_clients(&self) -> Option<Finding> {
         let mut in_node_network = self.logs.iter().filter(|(pod, _)| pod.addresses.is_empty());
         in_node_network.any(|(_, log)| !log.has_address && !log.trusted).then(|| {
-            let why = "its pods use the network of their nodes, so nothing confirms the clients in their logs";
+            let why =
+                "its pods use the network of their nodes, so nothing confirms the clients in their logs";
             Finding::new(NO_LOG, why, "trust the workload", vec![self.trust(&[])])
         })
     }
@@ -108,8 +119,10 @@ impl Facts<'_> {
     fn prerequisites(&self) -> Vec<Patch> {
         let Some(ingress) = &self.service.ingress else { return Vec::new() };
         let logs_json = self.pods.iter().all(|pod| pod.access_log == Some(AccessLog::Json));
-        let may_log = ingress.controller().logs_by_default || logs_json || self.any_log(|log| log.has_requests);
-        let mut patches = if may_log && self.missing_log().is_none() { Vec::new() } else { ingress.access_log() };
+        let may_log =
+            ingress.controller().logs_by_default || logs_json || self.any_log(|log| log.has_requests);
+        let mut patches =
+            if may_log && self.missing_log().is_none() { Vec::new() } else { ingress.access_log() };
         if !self.service.is_local {
             patches.extend(ingress.local_traffic());
         }
@@ -120,22 +133,31 @@ impl Facts<'_> {
         let (public, inside): (Vec<IpAddr>, Vec<IpAddr>) =
             self.undeclared.iter().copied().partition(|address| is_public(*address));
         if inside.is_empty() {
-            let why = format!("many clients come from {}, so nobody is blocked for their attacks", public.first()?);
+            let why =
+                format!("many clients come from {}, so nobody is blocked for their attacks", public.first()?);
             let remedy = "if it has a load balancer or a CDN, list the addresses that its provider gives you, as \
                           docs/reference/kubernetes.md says. Otherwise a stranger poses as one: block it";
             return Some(Finding::new(BALANCER, why, remedy, Vec::new()));
         }
-        let why = format!("{} behaves like a load balancer that hides its clients, and is not declared", listed(&inside));
+        let why = format!(
+            "{} behaves like a load balancer that hides its clients, and is not declared",
+            listed(&inside)
+        );
         let (how, patches) = self.naming_clients();
         let remedy = format!("if it is none, add it to the policy's `block_inside`. If it is yours, {how}");
         Some(Finding::new(BALANCER, why, remedy, patches))
     }
 
     fn unnamed_clients(&self) -> Option<Finding> {
-        let is_behind_proxy = !self.declared.is_empty() || self.any_log(|log| log.names_proxy || log.names_proxied);
+        let is_behind_proxy =
+            !self.declared.is_empty() || self.any_log(|log| log.names_proxy || log.names_proxied);
         let why = if is_behind_proxy && self.any_log(|log| !log.trusted) {
-            "its clients come through a declared proxy, and its workload is not trusted to name them".to_owned()
-        } else if !self.declared.is_empty() && self.any_log(|log| log.names_proxy) && !self.names_proxied_clients() {
+            "its clients come through a declared proxy, and its workload is not trusted to name them"
+                .to_owned()
+        } else if !self.declared.is_empty()
+            && self.any_log(|log| log.names_proxy)
+            && !self.names_proxied_clients()
+        {
             format!("its log names the load balancer {} instead of clients", listed(&self.declared))
         } else {
             return None;
@@ -147,7 +169,8 @@ impl Facts<'_> {
     /// Returns how the log comes to name the clients behind its balancers.
     fn naming_clients(&self) -> (String, Vec<Patch>) {
         let inside = self.undeclared.iter().filter(|address| !is_public(**address));
-        let balancers: Vec<IpAddr> = self.declared.iter().chain(inside).copied().take(MAX_BALANCERS).collect();
+        let balancers: Vec<IpAddr> =
+            self.declared.iter().chain(inside).copied().take(MAX_BALANCERS).collect();
         let Some(ingress) = self.service.ingress.as_ref().filter(|_| !balancers.is_empty()) else {
             let how = "make it name its clients by the PROXY protocol, or by an `X-Forwarded-For` that it sets itself, \
                        and let the server log them. Only then list it under `logs.proxies`, and the workload under \
@@ -156,13 +179,16 @@ impl Facts<'_> {
         };
         let name = ingress.controller().name;
         let how = if ingress.controller().requires_proxy_protocol {
-            format!("make it send the PROXY protocol as you apply these values: {name} then refuses all other connections")
+            format!(
+                "make it send the PROXY protocol as you apply these values: {name} then refuses all other connections"
+            )
         } else {
             "make it send the PROXY protocol as you apply these values".to_owned()
         };
         let mut patches = self.prerequisites();
         patches.extend(ingress.proxy_protocol(&balancers));
-        let undeclared: Vec<IpAddr> = balancers.into_iter().filter(|it| !self.declared.contains(it)).collect();
+        let undeclared: Vec<IpAddr> =
+            balancers.into_iter().filter(|it| !self.declared.contains(it)).collect();
         if !undeclared.is_empty() || self.any_log(|log| !log.trusted) {
             patches.push(self.trust(&undeclared));
         }
@@ -171,9 +197,12 @@ impl Facts<'_> {
 
     /// Returns NetGuard's values that trust the workload and list further proxies. Helm replaces whole lists.
     fn trust(&self, proxies: &[IpAddr]) -> Patch {
-        let reports: Vec<&PodLogs> = self.pods.iter().filter_map(|pod| pod_logs(self.fleet, &pod.node)).collect();
-        let mut workloads: BTreeSet<String> = reports.iter().flat_map(|it| it.trusted_workloads.clone()).collect();
-        workloads.extend(self.logs.iter().filter(|(_, log)| !log.trusted).map(|(_, log)| log.workload.clone()));
+        let reports: Vec<&PodLogs> =
+            self.pods.iter().filter_map(|pod| pod_logs(self.fleet, &pod.node)).collect();
+        let mut workloads: BTreeSet<String> =
+            reports.iter().flat_map(|it| it.trusted_workloads.clone()).collect();
+        workloads
+            .extend(self.logs.iter().filter(|(_, log)| !log.trusted).map(|(_, log)| log.workload.clone()));
         let mut settings = json!({"trusted_workloads": workloads});
         if !proxies.is_empty() {
             let mut all: BTreeSet<String> = reports.iter().flat_map(|it| it.proxies.clone()).collect();
@@ -185,10 +214,12 @@ impl Facts<'_> {
 
     /// The firewall sees only the balancer, so the proxy has to refuse blocked clients.
     fn unenforced_blocks(&self) -> Option<Finding> {
-        let is_queried = |node: &str| self.fleet.get(Role::Responder, node).is_some_and(|it| it.serves_proxies);
+        let is_queried =
+            |node: &str| self.fleet.get(Role::Responder, node).is_some_and(|it| it.serves_proxies);
         let is_enforced = self.pods.iter().any(|pod| is_queried(&pod.node)) || self.fleet.has_bouncer();
         (self.names_proxied_clients() && !is_enforced).then(|| {
-            let why = "blocked clients still reach it through its load balancer, since it does not query NetGuard";
+            let why =
+                "blocked clients still reach it through its load balancer, since it does not query NetGuard";
             let remedy = "turn on forward authentication, and apply what `netguard proxy-config` prints";
             let values = own_values(json!({"responder": {"forwardAuth": {"enabled": true}}}));
             Finding::new(NOT_ENFORCING, why, remedy, vec![values])

@@ -23,11 +23,18 @@ impl Assessment {
         }
         let findings = facts.findings();
         if findings.is_empty() {
-            return Self::of_logs(facts).or_else(|| Self::of_responders(facts)).unwrap_or_else(|| Self::of_clients(facts));
+            return Self::of_logs(facts)
+                .or_else(|| Self::of_responders(facts))
+                .unwrap_or_else(|| Self::of_clients(facts));
         }
         let reasons: Vec<&str> = findings.iter().map(|finding| finding.why.as_str()).collect();
         let remedies: Vec<&str> = findings.iter().map(|finding| finding.remedy.as_str()).collect();
-        Self { state: Protection::Unprotected, why: reasons.join("; "), remedy: remedies.join("; "), findings }
+        Self {
+            state: Protection::Unprotected,
+            why: reasons.join("; "),
+            remedy: remedies.join("; "),
+            findings,
+        }
     }
 
     fn new(state: Protection, why: &str) -> Self {

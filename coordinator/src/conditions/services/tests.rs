@@ -24,7 +24,12 @@ impl Site {
             "namespace": "edge", "name": "traefik",
             "labels": {"app.kubernetes.io/name": "traefik"}, "annotations": {"meta.helm.sh/release-name": "traefik"},
         });
-        let web = ServicePorts { name: "web".into(), protocol: Protocol::TCP, port: 80, node_port: Some(NODE_PORT) };
+        let web = ServicePorts {
+            name: "web".into(),
+            protocol: Protocol::TCP,
+            port: 80,
+            node_port: Some(NODE_PORT),
+        };
         Self {
             service: Service {
                 name: ObjectName::new("edge", "traefik"),
@@ -75,7 +80,10 @@ impl Site {
         map.add_node(Node { name: "node-1".into(), addresses, pod_networks });
         map.add_pod(self.pod.clone(), Timestamp::default());
         let endpoints = vec![Endpoint { address: [10, 244, 1, 7].into(), pod: Some("traefik-1".into()) }];
-        map.add_service(self.service.clone(), EndpointSlice { service: "traefik".into(), ports: vec![], endpoints });
+        map.add_service(
+            self.service.clone(),
+            EndpointSlice { service: "traefik".into(), ports: vec![], endpoints },
+        );
         self.exposure_in(&map)
     }
 
@@ -101,7 +109,8 @@ fn traefik_with_its_defaults_behind_a_balancer_has_three_problems_and_gets_value
     let mut site = Site::quiet();
     (site.service.is_local, site.pod.access_log) = (false, Some(AccessLog::Off));
     site.add_check(BALANCER, false);
-    (site.report.proxies, site.report.trusted_workloads) = (vec!["192.0.2.0/24".into()], vec!["shop/*".into()]);
+    (site.report.proxies, site.report.trusted_workloads) =
+        (vec!["192.0.2.0/24".into()], vec!["shop/*".into()]);
 
     site.expect(Protection::Unprotected, &["service.no_log", "service.hides_clients", "service.balancer"]);
     let traefik = json!({
@@ -109,7 +118,8 @@ fn traefik_with_its_defaults_behind_a_balancer_has_three_problems_and_gets_value
         "service": {"spec": {"externalTrafficPolicy": "Local"}},
         "ports": {"web": {"proxyProtocol": {"trustedIPs": [BALANCER]}}},
     });
-    let logs = json!({"proxies": [BALANCER, "192.0.2.0/24"], "trusted_workloads": ["edge/traefik", "shop/*"]});
+    let logs =
+        json!({"proxies": [BALANCER, "192.0.2.0/24"], "trusted_workloads": ["edge/traefik", "shop/*"]});
     let expected = [
         ("Helm values of the release traefik in edge".to_owned(), traefik),
         ("Helm values of NetGuard".to_owned(), json!({"sensor": {"config": {"logs": logs}}})),
@@ -207,6 +217,7 @@ fn without_a_map_the_pod_is_named() {
     site.log.unlisted_proxy = "10.0.0.11".into();
 
     let conditions = site.exposure_in(&ClusterMap::default()).conditions;
-    let found: Vec<_> = conditions.iter().map(|it| (it.named[0].as_str(), it.condition.name.as_str())).collect();
+    let found: Vec<_> =
+        conditions.iter().map(|it| (it.named[0].as_str(), it.condition.name.as_str())).collect();
     assert_eq!(found, [("pods of edge/traefik", "service.hides_clients")]);
 }

@@ -173,7 +173,8 @@ impl Connection {
         let mut before = None;
         self.update(|agent| {
             before = agent.logs.replace(report.logs);
-            let is_same = before == agent.logs && agent.services == report.services && agent.pods == report.pods;
+            let is_same =
+                before == agent.logs && agent.services == report.services && agent.pods == report.pods;
             agent.long_reports += u64::from(!is_same);
             (agent.services, agent.pods) = (report.services, report.pods);
         });

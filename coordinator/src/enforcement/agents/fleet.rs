@@ -63,7 +63,11 @@ impl Fleet {
 
     /// Whether a reverse proxy can get decisions: from a responder, or as a bouncer.
     pub(crate) fn serves_proxies(&self) -> bool {
-        self.members.iter().any(|it| it.agent.serves_proxies || it.agent.role == last_requests::ROLE)
+        self.members.iter().any(|it| it.agent.serves_proxies) || self.has_bouncer()
+    }
+
+    pub(crate) fn has_bouncer(&self) -> bool {
+        self.members.iter().any(|it| it.agent.role == last_requests::ROLE)
     }
 }
 

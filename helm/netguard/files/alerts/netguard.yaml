@@ -114,6 +114,14 @@ groups:
           summary: Decisions are only effective on {{ $value }} hosts
           description: netguard-admin responders shows on which hosts they are not effective, and why.
 
+      - alert: NetGuardServiceUnprotected
+        expr: max by (cluster, kind) (netguard_alerts_open{kind=~"(service|log)[.].*"}) > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: Attackers of a service are not blocked ({{ $labels.kind }})
+          description: netguard-admin status names the service or the log, and prints the remedy.
+
       - alert: NetGuardRulesBypassed
         expr: netguard_responder_probe{outcome="unmet"} == 1
         for: 2m

@@ -408,6 +408,26 @@ impl Problem {
             remedy: "if it is stolen, revoke it and run `netguard unblock --sensor HOST --yes`; otherwise raise `max_decisions_per_sensor` in the policy",
         },
         Self {
+            kind: "service.balancer",
+            meaning: "a load balancer hides the clients of a Kubernetes Service, so their attacks are not stopped",
+            remedy: "`netguard status` prints the remedy, with the Helm values for its ingress controller",
+        },
+        Self {
+            kind: "service.hides_clients",
+            meaning: "the log of a Kubernetes Service names nodes instead of its clients, so their attacks are not stopped",
+            remedy: "`netguard status` prints the remedy, with the Helm values for its ingress controller",
+        },
+        Self {
+            kind: "service.no_log",
+            meaning: "a Kubernetes Service has no access log that leads to blocks, so attacks inside TLS are not stopped",
+            remedy: "`netguard status` prints the remedy, with the Helm values for its ingress controller",
+        },
+        Self {
+            kind: "service.not_enforcing",
+            meaning: "blocked clients still reach a Kubernetes Service through its load balancer",
+            remedy: "`netguard status` prints the remedy, with the Helm values for its ingress controller",
+        },
+        Self {
             kind: "ssh.sessions_unseen",
             meaning: "SSH sessions are not recognised, so the address of a logged-in user can be blocked",
             remedy: "`netguard status` gives the reason; or exempt such addresses with `netguard allowlist add`",

@@ -15,7 +15,8 @@ impl AccessLog {
     /// Returns `None` for another program, and if Traefik takes its settings from a file or logs to one.
     pub(super) fn of(container: &api::Container) -> Option<Self> {
         container.image.as_ref().filter(|image| image.contains("traefik"))?;
-        let arguments: Vec<String> = container.args.iter().flatten().map(|it| it.to_ascii_lowercase()).collect();
+        let arguments: Vec<String> =
+            container.args.iter().flatten().map(|it| it.to_ascii_lowercase()).collect();
         let has = |beginning: &str| arguments.iter().any(|argument| argument.starts_with(beginning));
         if !has("--entrypoints.") || has("--configfile") || has("--accesslog.filepath") {
             None

@@ -1,6 +1,9 @@
 //! A running pod, and the workload that owns it.
 
-use super::entry::{Entry, ObjectName, addresses, label};
+use super::{
+    access_log::AccessLog,
+    entry::{Entry, ObjectName, addresses, label},
+};
 use k8s_openapi::{api::core::v1 as api, apimachinery::pkg::apis::meta::v1::ObjectMeta};
 use netguard_core::time::Timestamp;
 use std::{net::IpAddr, sync::Arc};
@@ -17,6 +20,8 @@ pub struct Pod {
     pub created_at: Timestamp,
     /// Whether it is being deleted, so that its addresses will soon be free.
     pub is_terminating: bool,
+    /// What its arguments say about its access log, if they do.
+    pub access_log: Option<AccessLog>,
 }
 
 /// The Deployment, DaemonSet, StatefulSet or Job of a pod. A pod without an owner is its own workload.
@@ -61,6 +66,7 @@ impl Entry for Arc<Pod> {
             addresses: addresses(own.iter().map(|it| &it.ip)),
             created_at: Timestamp::from_secs(created.try_into().unwrap_or_default()),
             is_terminating: metadata.deletion_timestamp.is_some(),
+            access_log: spec.containers.iter().find_map(AccessLog::of),
         }))
     }
 }

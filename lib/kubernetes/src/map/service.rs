@@ -1,9 +1,15 @@
 //! A Service that can be reached from outside the cluster.
 
-use super::entry::{Entry, ObjectName, addresses, port, protocol};
+use super::{
+    entry::{Entry, ObjectName, addresses, annotation, label, port, protocol},
+    ingress::Ingress,
+};
 use k8s_openapi::api::core::v1 as api;
 use netguard_core::net::Protocol;
 use std::net::IpAddr;
+
+/// With the value `true`, this annotation accepts that a Service is unprotected.
+pub const ACCEPT_ANNOTATION: &str = "netguard.io/accept-unprotected";
 
 /// A Service with node ports or external addresses.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -19,6 +25,12 @@ pub struct Service {
     pub ports: Vec<ServicePorts>,
     /// The port at which kube-proxy answers the health checks of a load balancer.
     pub health_check_node_port: Option<u16>,
+    /// The ingress controller to which it belongs.
+    pub ingress: Option<Ingress>,
+    /// Whether NetGuard's chart has created it.
+    pub is_own: bool,
+    /// Whether it has [`ACCEPT_ANNOTATION`].
+    pub is_accepted: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -64,13 +76,18 @@ impl Entry for Service {
             _ => return None,
         };
         let balancers = service.status.and_then(|status| status.load_balancer?.ingress).unwrap_or_default();
+        let ports: Vec<_> = spec.ports.into_iter().flatten().filter_map(ServicePorts::of).collect();
+        let tcp_names = ports.iter().filter(|it| it.protocol == Protocol::TCP).map(|it| it.name.clone());
         Some(Self {
+            ingress: Ingress::recognise(&service.metadata, tcp_names.collect()),
+            is_own: label(&service.metadata, "app.kubernetes.io/part-of") == Some("netguard"),
+            is_accepted: annotation(&service.metadata, ACCEPT_ANNOTATION) == Some("true"),
             name: ObjectName::of(&service.metadata),
             service_type,
             is_local: spec.external_traffic_policy.as_deref() == Some("Local"),
             load_balancer_addresses: addresses(balancers.into_iter().filter_map(|balancer| balancer.ip)),
             external_addresses,
-            ports: spec.ports.into_iter().flatten().filter_map(ServicePorts::of).collect(),
+            ports,
             health_check_node_port: spec.health_check_node_port.and_then(port),
         })
     }

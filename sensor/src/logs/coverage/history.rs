@@ -112,8 +112,13 @@ mod tests {
     /// Lets clients come at second 0, and checks at another second.
     fn check(history: &mut History, clients: &[[u8; 4]], second: u64, mention: Mention) -> Clients {
         let at = Timestamp::default();
-        let served =
-            |client: &[u8; 4]| Served { client: (*client).into(), began: at, ended: at, has_request: true, is_http: false };
+        let served = |client: &[u8; 4]| Served {
+            client: (*client).into(),
+            began: at,
+            ended: at,
+            has_request: true,
+            is_http: false,
+        };
         let round = Round {
             served: clients.iter().map(served).collect(),
             logs: 1,

@@ -60,11 +60,13 @@ impl PodCheck<'_> {
     fn describe(&self, log: &Log, history: &mut History) -> Option<PodLog> {
         let (pod, report, sources) = (log.container()?, log.describe()?, log.pod_sources());
         if Program::from_name(log.program().as_bytes()).is_some_and(Program::is_web) {
-            let round = Round { served: self.requests_to(pod), logs: 1, patience: LOGGED_WITHIN, now: self.now };
+            let round =
+                Round { served: self.requests_to(pod), logs: 1, patience: LOGGED_WITHIN, now: self.now };
             history.update(round, |served| mention(&sources, served));
         }
         let is_recent = |at: Option<Timestamp>| at.is_some_and(|at| self.now.since(at) < RETENTION);
-        let proxy = unlisted_proxy_of_pod(&report).filter(|proxy| !self.witness.proxies().is_declared(*proxy));
+        let proxy =
+            unlisted_proxy_of_pod(&report).filter(|proxy| !self.witness.proxies().is_declared(*proxy));
         Some(PodLog {
             pod: pod.pod.to_string(),
             workload: pod.workload.to_string(),
@@ -144,8 +146,13 @@ mod tests {
     fn only_a_later_request_shows_that_a_log_is_on() {
         let at = |second| Some(Timestamp::from_secs(second));
         let began = Timestamp::from_secs(10);
-        let served =
-            Served { client: [203, 0, 113, 7].into(), began, ended: began, has_request: true, is_http: false };
+        let served = Served {
+            client: [203, 0, 113, 7].into(),
+            began,
+            ended: began,
+            has_request: true,
+            is_http: false,
+        };
         let found = [(at(9), at(9)), (None, at(11)), (at(11), None)].map(|(request_at, message_at)| {
             mention(&PodSources { request_at, message_at, ..PodSources::default() }, &served)
         });

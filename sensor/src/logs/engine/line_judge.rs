@@ -218,7 +218,9 @@ impl LineJudge {
             if untrusted.is_some_and(|container| !self.admits(container, line, known.as_ref(), &log)) {
                 self.report_unjudged_use(line, known.as_ref(), &log);
             } else if let Some(remedy) = forgeable {
-                let why = "clients can write whole lines or addresses into it, so attacks may only be reported".to_owned();
+                let why =
+                    "clients can write whole lines or addresses into it, so attacks may only be reported"
+                        .to_owned();
                 log.set_notice(logs::LogState::NotUnderstood, LogFault { why, remedy: remedy.to_owned() });
                 // Such a line proves as little as one from any stranger.
                 let line = Line { author: Author::Datagram, ..line.clone() };

@@ -30,7 +30,11 @@ pub(in crate::logs) fn hidden_behind(proxy: IpAddr) -> LogFault {
             "make it name them by the PROXY protocol, or by an `X-Forwarded-For` that it sets itself. Then {} or list it under \
              `logs.proxies`, and {LOG_CLIENTS}{}",
             trust(&own),
-            if proxy.is_loopback() { "" } else { ". If it is no proxy, add it to the policy's `block_inside`" }
+            if proxy.is_loopback() {
+                ""
+            } else {
+                ". If it is no proxy, add it to the policy's `block_inside`"
+            }
         ),
     };
     LogFault { why, remedy }

@@ -4,7 +4,9 @@ use super::table::Table;
 use crate::logs::LogId;
 use foldhash::quality::RandomState;
 use netguard_core::{logs::ServiceKind, net::Protocol, time::Timestamp};
-use netguard_detect::{application::ApplicationProtocol, evidence::judged_login_service, flow::Session, packet::FiveTuple};
+use netguard_detect::{
+    application::ApplicationProtocol, evidence::judged_login_service, flow::Session, packet::FiveTuple,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     hash::BuildHasher as _,
@@ -88,7 +90,10 @@ impl ServiceClients {
     /// Samples datagrams that were answered, if their port has logins.
     pub(super) fn add_answered(&self, flow: &FiveTuple, at: Timestamp) {
         if judged_login_service(flow.protocol, flow.destination_port, false).is_some() {
-            self.add(flow, Served { client: flow.source, began: at, ended: at, has_request: false, is_http: false });
+            self.add(
+                flow,
+                Served { client: flow.source, began: at, ended: at, has_request: false, is_http: false },
+            );
         }
     }
 
@@ -98,8 +103,10 @@ impl ServiceClients {
             return;
         };
         let samples = activity.served.entry((flow.destination_port, served.client.is_ipv6())).or_default();
-        let is_same =
-            |known: &Served| known.client == served.client && (known.has_request, known.is_http) == (served.has_request, served.is_http);
+        let is_same = |known: &Served| {
+            known.client == served.client
+                && (known.has_request, known.is_http) == (served.has_request, served.is_http)
+        };
         if samples.len() < MAX_SAMPLES && !samples.iter().any(is_same) {
             samples.push(served);
         }

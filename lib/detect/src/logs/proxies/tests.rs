@@ -140,7 +140,10 @@ fn envoy_is_believed_only_with_the_address_of_the_peer() {
             "?",
         ),
         (json(r#""x-envoy-origin-path":"/a","downstream_remote_address":"[::1]:5""#), "::1 /a 404"),
-        (json(r#""path":"/a","downstream_remote_address":"198.51.100.7:0""#), "forgeable 198.51.100.7 /a 404"),
+        (
+            json(r#""path":"/a","downstream_remote_address":"198.51.100.7:0""#),
+            "forgeable 198.51.100.7 /a 404",
+        ),
         (
             json(
                 r#""path":"/a","downstream_direct_remote_address":"[::1]:5","downstream_remote_address":"198.51.100.7:0""#,
@@ -173,7 +176,8 @@ fn images_of_web_servers_are_understood_from_their_start() {
 #[test]
 fn kong_and_nginx_gateway_fabric_are_read_like_nginx() {
     let kong = format!(r#"{NGINX} kong_request_id: "4f2a""#);
-    let log = ["starting nginx ...", r#"time=2026-12-27T19:01:16.000Z level=INFO msg="Starting""#, NGINX, &kong];
+    let log =
+        ["starting nginx ...", r#"time=2026-12-27T19:01:16.000Z level=INFO msg="Starting""#, NGINX, &kong];
     assert_eq!(read(Program::Nginx, &log.join("\n")), ["198.51.100.7 / 200"; 2]);
     assert!(request(Program::Nginx, &kong).forwarded_for.is_empty());
 }

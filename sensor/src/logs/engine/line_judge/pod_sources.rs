@@ -82,7 +82,8 @@ impl LineJudge {
         }
         // With the PROXY protocol, a server logs the client in the place of the proxy.
         let is_replaced = || {
-            self.has_served(pod, Peer::AnyListedProxy) || pod.is_trusted && self.proxies.is_replaced(source, at)
+            self.has_served(pod, Peer::AnyListedProxy)
+                || pod.is_trusted && self.proxies.is_replaced(source, at)
         };
         if !is_internal && is_replaced() {
             sources.proxied_at = Some(at);

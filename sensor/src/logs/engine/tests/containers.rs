@@ -1,7 +1,11 @@
 //! Lines of pods, checked against real connections that a node forwards to them.
 
 use super::scene::{ATTACKER, CUSTOMER, LISTED_PROXY, Scene, blocked, decide, requests};
-use crate::logs::{Author, Log, NewLog, containers::Container, statuses::{describe, unlisted_proxy_of_pod}};
+use crate::logs::{
+    Author, Log, NewLog,
+    containers::Container,
+    statuses::{describe, unlisted_proxy_of_pod},
+};
 use netguard_core::time::Timestamp;
 use netguard_detect::logs::AccessFormat;
 use netguard_evidence::now;

@@ -1,6 +1,6 @@
 //! What a row in the table of ingress controllers says.
 
-use crate::object::ObjectName;
+use crate::map::entry::ObjectName;
 use serde_json::{Value, json};
 
 /// An ingress controller in one way of installing it.
@@ -25,7 +25,7 @@ type Patches = fn(&Installation<'_>) -> Vec<Patch>;
 /// Something by which the Service of a controller is recognised.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Mark {
-    /// A label whose value contains this text.
+    /// A label whose value ends with this text.
     Label(&'static str, &'static str),
     /// A port whose name begins with this text.
     Port(&'static str),

@@ -5,12 +5,17 @@ const NAME: &str = "app.kubernetes.io/name";
 
 fn recognise(labels: Value, ports: &[&str]) -> Option<Ingress> {
     let annotations = json!({"meta.helm.sh/release-name": "front"});
-    let metadata = json!({"namespace": "edge", "name": "public", "labels": labels, "annotations": annotations});
-    Ingress::recognise(&serde_json::from_value(metadata).unwrap(), ports.iter().map(ToString::to_string).collect())
+    let metadata =
+        json!({"namespace": "edge", "name": "public", "labels": labels, "annotations": annotations});
+    Ingress::recognise(
+        &serde_json::from_value(metadata).unwrap(),
+        ports.iter().map(ToString::to_string).collect(),
+    )
 }
 
 fn all_controllers() -> Vec<Ingress> {
-    let envoy = json!({"app.kubernetes.io/managed-by": "envoy-gateway", "app.kubernetes.io/component": "proxy"});
+    let envoy =
+        json!({"app.kubernetes.io/managed-by": "envoy-gateway", "app.kubernetes.io/component": "proxy"});
     let services = [
         (json!({NAME: "traefik", "helm.sh/chart": "traefik-37.1.1_up37.1.0"}), &["web"][..]),
         (json!({NAME: "traefik", "helm.sh/chart": "traefik-41.0.0"}), &["web"]),
@@ -34,7 +39,7 @@ fn each_controller_is_recognised_and_its_other_services_are_not() {
 
     assert_eq!(recognise(json!({NAME: "kong"}), &["kong-manager"]), None);
     assert_eq!(recognise(json!({"istio": "eastwestgateway"}), &["status-port", "tls", "tls-istiod"]), None);
-    assert_eq!(recognise(json!({NAME: "shop"}), &["http"]), None);
+    assert_eq!(recognise(json!({NAME: "traefik-forward-auth"}), &["http"]), None);
 }
 
 #[test]
@@ -45,7 +50,10 @@ fn values_follow_the_version_and_the_nesting_of_the_chart() {
 
     assert_eq!(all[0].access_log(), values(json!({"logs": {"access": log}})));
     assert_eq!(all[1].access_log(), values(json!({"accessLog": log})));
-    assert_eq!(all[7].local_traffic(), values(json!({"gateway": {"proxy": {"externalTrafficPolicy": "Local"}}})));
+    assert_eq!(
+        all[7].local_traffic(),
+        values(json!({"gateway": {"proxy": {"externalTrafficPolicy": "Local"}}}))
+    );
 }
 
 #[test]

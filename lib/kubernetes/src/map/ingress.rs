@@ -7,7 +7,7 @@ mod tests;
 
 pub use controller::{Controller, Patch};
 
-use crate::object::{ObjectName, annotation, label};
+use super::entry::{ObjectName, annotation, label};
 use controller::{Installation, Mark};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use known::{CONTROLLERS, ENVOY_GATEWAY_NAME, GATEWAY_NAME};
@@ -30,7 +30,7 @@ impl Ingress {
     #[must_use]
     pub fn recognise(service: &ObjectMeta, ports: Vec<String>) -> Option<Self> {
         let has = |mark: &Mark| match *mark {
-            Mark::Label(key, part) => label(service, key).is_some_and(|value| value.contains(part)),
+            Mark::Label(key, end) => label(service, key).is_some_and(|value| value.ends_with(end)),
             Mark::Port(beginning) => ports.iter().any(|name| name.starts_with(beginning)),
             Mark::ChartBefore(version) => chart_version(service).is_some_and(|found| found < version),
         };

@@ -31,14 +31,16 @@ pub(super) static CONTROLLERS: [Controller; 11] = [
             let data = json!({"service": "spec: {externalTrafficPolicy: Local}"});
             it.parameters("", "ConfigMap", json!({"apiVersion": "v1", "data": data}))
         },
-        proxy_protocol: |it| vec![it.infrastructure(json!({"annotations": istio_proxy_protocol()})), istio_log()],
+        proxy_protocol: |it| {
+            vec![it.infrastructure(json!({"annotations": istio_proxy_protocol()})), istio_log()]
+        },
         ..ISTIO
     },
     ISTIO,
     HAPROXY_TECHNOLOGIES,
     HAPROXY_INGRESS,
     // The chart `kong/ingress` contains `kong/kong` under this name.
-    Controller { marks: &[Port("kong-proxy"), Label("helm.sh/chart", "gateway-")], subchart: Some("gateway"), ..KONG },
+    Controller { marks: &[Port("kong-proxy"), Label(NAME, "gateway")], subchart: Some("gateway"), ..KONG },
     KONG,
     NGINX_GATEWAY_FABRIC,
     INGRESS_NGINX,
@@ -68,7 +70,8 @@ const ENVOY_GATEWAY: Controller = Controller {
     access_log: envoy_proxy,
     local_traffic: envoy_proxy,
     proxy_protocol: |it| {
-        let gateway = json!({"group": "gateway.networking.k8s.io", "kind": "Gateway", "name": it.gateway.name});
+        let gateway =
+            json!({"group": "gateway.networking.k8s.io", "kind": "Gateway", "name": it.gateway.name});
         let policy = json!({
             "apiVersion": "gateway.envoyproxy.io/v1alpha1",
             "spec": {"targetRefs": [gateway], "enableProxyProtocol": true},
@@ -85,7 +88,9 @@ const ISTIO: Controller = Controller {
     requires_proxy_protocol: true,
     access_log: |_| vec![istio_log()],
     local_traffic: |it| it.values(json!({"service": {"externalTrafficPolicy": "Local"}})),
-    proxy_protocol: |it| [it.values(json!({"podAnnotations": istio_proxy_protocol()})), vec![istio_log()]].concat(),
+    proxy_protocol: |it| {
+        [it.values(json!({"podAnnotations": istio_proxy_protocol()})), vec![istio_log()]].concat()
+    },
 };
 
 const HAPROXY_TECHNOLOGIES: Controller = Controller {
@@ -99,7 +104,9 @@ const HAPROXY_TECHNOLOGIES: Controller = Controller {
         it.values(json!({"controller": {"logging": {"traffic": traffic}}}))
     },
     local_traffic: controller_service,
-    proxy_protocol: |it| it.values(json!({"controller": {"config": {"proxy-protocol": it.balancers.join(",")}}})),
+    proxy_protocol: |it| {
+        it.values(json!({"controller": {"config": {"proxy-protocol": it.balancers.join(",")}}}))
+    },
 };
 
 const HAPROXY_INGRESS: Controller = Controller {
@@ -113,7 +120,8 @@ const HAPROXY_INGRESS: Controller = Controller {
     local_traffic: controller_service,
     // `use-proxy-protocol` would believe every source.
     proxy_protocol: |it| {
-        let rule = format!("tcp-request connection expect-proxy layer4 if {{ src {} }}", it.balancers.join(" "));
+        let rule =
+            format!("tcp-request connection expect-proxy layer4 if {{ src {} }}", it.balancers.join(" "));
         it.values(json!({"controller": {"config": {"config-frontend": rule}}}))
     },
 };
@@ -200,7 +208,8 @@ fn envoy_proxy(installation: &Installation<'_>) -> Vec<Patch> {
 
 fn istio_log() -> Patch {
     let format = envoy_fields().to_string();
-    let mesh = json!({"accessLogFile": "/dev/stdout", "accessLogEncoding": "JSON", "accessLogFormat": format});
+    let mesh =
+        json!({"accessLogFile": "/dev/stdout", "accessLogEncoding": "JSON", "accessLogFormat": format});
     Patch::helm_values("istiod", json!({"meshConfig": mesh}))
 }
 
