@@ -61,7 +61,7 @@ impl Pods {
         // A pod may have waited for its address, so a former owner comes first.
         let former = owners.clone().find(|owner| owner.until.is_some_and(|until| time < until));
         // The kubelet may report the end of a pod after the start of the next one.
-        let current = || owners.filter(|owner| owner.until.is_none()).last();
+        let current = || owners.rev().find(|owner| owner.until.is_none());
         former.or_else(current).map(|owner| &owner.pod)
     }
 
