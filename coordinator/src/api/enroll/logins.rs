@@ -5,6 +5,7 @@ use netguard_cluster::authority::public_key_of;
 use netguard_core::{identity::SpiffeId, time::Timestamp};
 use netguard_daemon::clock;
 use netguard_kubernetes::login::{CERTIFICATE_LIFETIME, Secret, Signer};
+use netguard_ledger::{Actor, Command};
 use netguard_proto::v1::EnrollResponse;
 use time::OffsetDateTime;
 
@@ -26,6 +27,16 @@ impl EnrolmentService {
 
         // The ledger refuses an admin that is revoked, so the certificate is not published before.
         self.record_first_certificate(&identity, &response).await?;
+        if self.consensus.ledger().authorities().rotation().is_some() {
+            // A login is this user's renewal, for which the rotation would otherwise wait.
+            let certificate_expires_at = Timestamp::from_micros(response.not_after);
+            let renewed =
+                Command::Renewed { role: identity.role, agent: identity.id.clone(), certificate_expires_at };
+            self.propose(Actor::Leader(self.node.node_id), renewed)
+                .await?
+                .outcome
+                .map_err(EnrolmentError::Refused)?;
+        }
         signer.record_certificate(secret, &response.certificate).await;
         tracing::info!(user = ?login.user, %identity, "a Kubernetes user has logged in");
         Ok((identity, response))
