@@ -54,9 +54,12 @@ impl Destination {
     }
 }
 
+/// Returns the value of a variable.
+type Lookup = dyn Fn(&str) -> Option<String>;
+
 /// Reads the variables of OpenTelemetry, and collects what is wrong with them until the log is set up.
 pub(super) struct Variables {
-    lookup: Box<dyn Fn(&str) -> Option<String>>,
+    lookup: Box<Lookup>,
     pub(super) problems: Vec<String>,
 }
 
