@@ -10,7 +10,8 @@ mod watch;
 
 pub use events::PodEvents;
 pub use map::{
-    ClusterMap, ENFORCE_LABEL, Endpoint, EndpointPort, EndpointSlice, Fault, Node, ObjectName, Pod, Service,
-    ServicePorts, ServiceType, Workload,
+    ACCEPT_ANNOTATION, AccessLog, ClusterMap, Controller, ENFORCE_LABEL, Endpoint, EndpointPort,
+    EndpointSlice, Fault, Ingress, Node, ObjectName, Patch, Pod, Service, ServicePorts, ServiceType,
+    Workload,
 };
 pub use watch::watch;
