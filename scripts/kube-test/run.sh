@@ -26,7 +26,7 @@ build_for() {
 case ${1:-} in
 '')
     stages=(images site install consoles ingress health login upgrade scan pod-logs addresses pod-scan forward-auth
-        unlisted-balancer listed-balancer outside-host bypass flood rollback scaling lost-volumes reinstall from-0.5.0
+        unlisted-balancer listed-balancer outside-host bypass flood rollback scaling grown-volumes lost-volumes reinstall from-0.5.0
         deleted-node documentation compose)
     for stage in ${KUBE_TEST_SKIP:-}; do mapfile -t stages < <(printf '%s\n' "${stages[@]}" | grep -vxF "$stage"); done
     scripts/setup/install-kube.sh
