@@ -1,7 +1,7 @@
 //! Assembles the relay. This is the only file that depends on all its components.
 
 use crate::{
-    config::RelayConfig, coordinators::Coordinators, fleet_channels, installation::Installation,
+    alert, config::RelayConfig, coordinators::Coordinators, fleet_channels, installation::Installation,
     last_message::LastMessage, metrics::RelayMetrics, sender::Sender,
 };
 use anyhow::Context as _;

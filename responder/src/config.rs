@@ -1,6 +1,8 @@
 //! Reads `/etc/netguard/responder.yaml`. It has only settings of this host, since the cluster decides what is
 //! enforced.
 
+pub use crate::ebpf_mode::EbpfMode;
+
 use crate::{backend::Treatment, decoys::DecoyEndpoints, forward_auth::ForwardAuthConfig, host::Management};
 use anyhow::Context as _;
 use netguard_core::{
@@ -20,19 +22,6 @@ use std::{
 pub const METRICS_PORT: u16 = 9445;
 /// Directory for marks that a reboot removes.
 pub const RUN_DIR: &str = "/run/netguard";
-
-/// Where the eBPF program runs.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum EbpfMode {
-    /// At the interfaces whose packets may bypass the firewall.
-    #[default]
-    Auto,
-    /// Also at all others that receive packets from outside.
-    On,
-    /// Nowhere.
-    Off,
-}
 
 /// Which firewall enforces decisions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, clap::ValueEnum)]

@@ -25,6 +25,7 @@ pub mod conformance;
 mod connections;
 mod credentials;
 pub mod decoys;
+mod ebpf_mode;
 pub mod emergency_stop;
 pub mod enforcer;
 mod former_backend;

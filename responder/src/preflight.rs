@@ -2,7 +2,7 @@
 //! programs handle its packets, and which traffic would bypass the rules. Changes nothing.
 
 mod bypass;
-mod data_paths;
+pub(crate) mod data_paths;
 mod filters;
 mod interfaces;
 mod leaks;
@@ -11,7 +11,6 @@ mod outer_links;
 mod saved_rules;
 mod surroundings;
 
-pub(crate) use data_paths::DataPaths;
 pub use filters::{Direction, Filter};
 use interfaces::Interfaces;
 pub(crate) use saved_rules::SavedRules;

@@ -14,7 +14,7 @@ mod scanner;
 pub use coverage::{Coverage, PathCheck};
 
 use super::{Backend, BackendError, Counters, Stopped, Survey, Treatment, reaches_this_host};
-use crate::{config::EbpfMode, preflight::DataPaths};
+use crate::{ebpf_mode::EbpfMode, preflight::data_paths::DataPaths};
 use netguard_core::{
     exposed::ExposedServices,
     plan::{Action, Actual, Element},

@@ -1,7 +1,7 @@
 //! Finds the data paths that can deliver or forward received packets without the firewall.
 
 use super::{Direction, Interfaces, Link, names::join_names, outer_links::receives_from_outside};
-use crate::config::EbpfMode;
+use crate::ebpf_mode::EbpfMode;
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,

@@ -1,8 +1,7 @@
 //! Chooses the class of each login for the balance of its source.
 
-use super::{
-    AccountName, Credential, LoginEvent, LoginService, Observer, Outcome, pace::Allowance, service::Clients,
-};
+use super::{AccountName, Credential, LoginEvent, LoginService, Observer, Outcome, service::Clients};
+use crate::pace::Allowance;
 use netguard_core::{
     balance::{Class, Entry, NO_ACCOUNT},
     time::Timestamp,

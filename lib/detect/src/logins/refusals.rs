@@ -71,7 +71,7 @@ impl LoginHistory {
 impl Refusals {
     /// Whether mail for this target is refused for the first time. A sender with wrong settings retries for days.
     pub(crate) fn is_new_relay_target(&mut self, target: &[u8]) -> bool {
-        let digest = super::stored_digest(&target.to_ascii_lowercase());
+        let digest = crate::account_name::stored_digest(&target.to_ascii_lowercase());
         let is_new = !self.relay_targets.contains(&digest);
         if is_new {
             self.relay_targets.truncate(MAX_RELAY_TARGETS - 1);

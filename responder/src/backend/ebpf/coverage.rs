@@ -1,6 +1,6 @@
 //! What is known about the packets that do not pass the firewall.
 
-use crate::{config::EbpfMode, preflight::DataPaths};
+use crate::{ebpf_mode::EbpfMode, preflight::data_paths::DataPaths};
 use netguard_core::escape::beginning;
 use std::{collections::BTreeSet, io};
 

@@ -1,6 +1,6 @@
 //! Follows the interfaces of this host. They are read in the background, since the kernel may keep a reader waiting.
 
-use crate::{decoys::DecoyEndpoint, preflight::DataPaths};
+use crate::{decoys::DecoyEndpoint, preflight::data_paths::DataPaths};
 use std::{
     collections::BTreeSet,
     io,
