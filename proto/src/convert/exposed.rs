@@ -14,12 +14,12 @@ impl TryFrom<v1::ExposedServices> for ExposedServices {
     }
 }
 
-fn read_service(wire: v1::ExposedService) -> Result<ExposedService, ConvertError> {
+fn read_service(wire: v1::ServiceEndpoints) -> Result<ExposedService, ConvertError> {
     let endpoints = wire.endpoints.iter().map(read_endpoint).collect::<Result<_, _>>()?;
     Ok(ExposedService { name: text("exposed.name", wire.name)?, endpoints })
 }
 
-fn read_endpoint(wire: &v1::ExposedEndpoint) -> Result<(Endpoint, u16), ConvertError> {
+fn read_endpoint(wire: &v1::ServiceEndpoint) -> Result<(Endpoint, u16), ConvertError> {
     let address =
         (!wire.address.is_empty()).then(|| address("exposed.address", &wire.address)).transpose()?;
     let endpoint = Endpoint { address, port: port("exposed.port", wire.port)? };
@@ -28,12 +28,12 @@ fn read_endpoint(wire: &v1::ExposedEndpoint) -> Result<(Endpoint, u16), ConvertE
 
 impl From<&ExposedServices> for v1::ExposedServices {
     fn from(services: &ExposedServices) -> Self {
-        let endpoint = |(endpoint, counted): (&Endpoint, &u16)| v1::ExposedEndpoint {
+        let endpoint = |(endpoint, counted): (&Endpoint, &u16)| v1::ServiceEndpoint {
             address: endpoint.address.map(address_bytes).unwrap_or_default(),
             port: endpoint.port.into(),
             counted_port: (*counted).into(),
         };
-        let service = |service: &ExposedService| v1::ExposedService {
+        let service = |service: &ExposedService| v1::ServiceEndpoints {
             name: service.name.clone(),
             endpoints: service.endpoints.iter().map(endpoint).collect(),
         };

@@ -1,7 +1,7 @@
 //! Traffic to the addresses of Kubernetes Services, which no interface of the node has.
 
 use crate::judged::{
-    connection::{Connection, MOMENT, run_connection},
+    connection::{Connection, MOMENT},
     packets::*,
     scene::{HOST, Scene, only, scanner},
 };
@@ -37,7 +37,18 @@ fn flood(scene: &mut Scene, source: impl Fn(u32) -> Ipv4Endpoint, to: Ipv4Addr) 
 }
 
 fn connect_without_requests(scene: &mut Scene, server: Ipv4Endpoint) {
-    (50_000..51_200).for_each(|port| run_connection(scene, (scanner().0, port), server, &[]));
+    for port in 50_000..51_200 {
+        let client = (scanner().0, port);
+        for packet in [
+            tcp(client, server, SYN, (9, 0), &[]),
+            tcp(server, client, SYN | ACK, (500, 10), &[]),
+            tcp(client, server, ACK, (10, 501), &[]),
+            tcp(client, server, ACK | FIN, (10, 501), &[]),
+            tcp(server, client, ACK | FIN, (501, 11), &[]),
+        ] {
+            scene.send(&packet, Duration::from_millis(1));
+        }
+    }
 }
 
 fn send_half_requests(scene: &mut Scene, server: Ipv4Endpoint) {
