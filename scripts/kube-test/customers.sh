@@ -27,7 +27,6 @@ add_attacker() {
 sources_of_decisions() { query '[.decisions[] | select(.verb != "shield") | .target]' blocklist; }
 # Before NetGuard is installed, there are none.
 earlier_sources=$(sources_of_decisions 2>/dev/null) || earlier_sources=[]
-open_busy_shop() { open_shop; }
 has_alert_about() { query "any(.alerts[] | .. | strings; test(\"\\\\b$1\\\\b\"))" alerts; }
 
 # A wrong decision gets the time of 10 requests to take effect.

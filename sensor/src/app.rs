@@ -11,12 +11,13 @@ use crate::{
     host_kernel,
     learning::{LearningMetrics, LearningTask, max_initiators},
     logs::{KeptLines, LogMetrics, LogReading, LogsConfig, Surroundings, Witness},
+    pods::{PodTraffic, PodWatch},
     records::{RecordOutputs, RecordType, RecordWriter, RecordsMetrics},
     standing::{self, BlockedSources},
 };
 use anyhow::Context as _;
 use netguard_client::endpoints::Endpoints;
-use netguard_core::evidence::MonitoredAddresses;
+use netguard_core::{evidence::MonitoredAddresses, exposed::ExposedServices};
 use netguard_daemon::{
     BoxFuture,
     drain::Drain,
@@ -140,12 +141,14 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
         let (messages, received_messages) = mpsc::channel(MAX_WAITING_MESSAGES);
         let (requested_packets, packet_requests) = mpsc::channel(MAX_WAITING_MESSAGES);
         let link = SensorLink {
+            is_node: watch::Sender::default(),
             standing: watch::Sender::default(),
             learning: watch::Sender::default(),
             paused_until: watch::Sender::default(),
             packet_requests: requested_packets,
             messages: received_messages,
             settings: Default::default(),
+            services: watch::Sender::default(),
         };
         let own = config.application == Switch::On;
         let fleet_settings = link.settings.subscribe();
@@ -171,17 +174,27 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
             witness.as_ref().map(|it| it.logins.clone()),
             kept.clone(),
         );
+        let pods = Arc::<PodTraffic>::default();
         let (capture, options) = start_capture(
             &config,
-            (coordinators, pause.clone()),
+            (coordinators, pause.clone(), link.services.subscribe()),
             content_for_capture,
             writer.as_ref(),
             &updates,
             &capture_metrics,
-            (witness.clone(), blocked),
+            (witness.clone(), blocked, pods.clone()),
         )
         .await?;
         drain.spawn_until_drain(capture.follow(pause.clone()));
+        let pod_watch = PodWatch {
+            traffic: pods,
+            sockets: config.prepared.sockets.clone(),
+            root: "/".into(),
+            watched: capture.watched(),
+            updates: updates.clone(),
+            dropped: dropped.clone(),
+        };
+        drain.spawn_until_drain(pod_watch.run(link.is_node.subscribe()));
         let saver = PacketSaver {
             is_allowed: config.save_packets == Switch::On,
             options: CaptureOptions { recording: None, ..options },
@@ -268,12 +281,16 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
 /// Errors: an interface cannot be captured.
 async fn start_capture(
     config: &SensorConfig,
-    (coordinators, pause): (watch::Receiver<Vec<SocketAddr>>, Pause),
+    (coordinators, pause, exposed): (
+        watch::Receiver<Vec<SocketAddr>>,
+        Pause,
+        watch::Receiver<ExposedServices>,
+    ),
     content: watch::Receiver<LoadedContent>,
     writer: Option<&RecordWriter>,
     updates: &mpsc::Sender<UplinkUpdate>,
     metrics: &CaptureMetrics,
-    (witness, blocked): (Option<Arc<Witness>>, BlockedSources),
+    (witness, blocked, pods): (Option<Arc<Witness>>, BlockedSources, Arc<PodTraffic>),
 ) -> anyhow::Result<(Capture, CaptureOptions)> {
     let recording = writer.map(|writer| RecordingOptions {
         queue: writer.queue(),
@@ -288,7 +305,7 @@ async fn start_capture(
         None => malformed_fragment_treatment().await,
     };
     settings.transactions = recording.is_some();
-    (settings.witness, settings.blocked) = (witness, blocked);
+    (settings.witness, settings.blocked, settings.pods) = (witness, blocked, pods);
     settings.flow_events = summaries || recording.as_ref().is_some_and(|recording| recording.flows);
     let opposite = SensorConfig {
         application: if config.application == Switch::On { Switch::Off } else { Switch::On },
@@ -307,6 +324,7 @@ async fn start_capture(
         ring_total: config.ring_total(),
         networks: config.capture.networks.clone(),
         logged_networks: config.logs.zeek_networks.clone(),
+        exposed,
         pause,
         coordinators,
         recording,

@@ -19,6 +19,7 @@ mod log_access;
 mod logged_clients;
 mod metrics;
 mod path_pattern;
+mod pod_sources;
 mod position;
 mod proxies;
 mod readers;
@@ -38,6 +39,7 @@ mod witness;
 use netguard_core::logs::services;
 
 pub use config::{LogFileConfig, LogTlsConfig, LogsConfig};
+pub(crate) use containers::PodNetworks;
 pub use containers::is_port_of_container;
 pub(crate) use coverage::owner::attribute;
 pub use coverage::{ListeningSocket, ServicesFile, TestTarget};

@@ -83,9 +83,15 @@ impl Components<'_> {
         // Without a client, the service for enrolment has stopped the start already.
         let Ok(client) = kubernetes::client(kubernetes) else { return };
         let (map, agents) = (self.pipeline.cluster_map(), self.pipeline.agents());
+        self.pipeline.judge.pod_events.get_or_init(|| netguard_kubernetes::PodEvents::new(client.clone()));
         drain.spawn_until_drain(netguard_kubernetes::watch(client, self.pipeline.cluster_map.clone(), now));
         drain.spawn_until_drain(cluster_map::report_faults(
             map.clone(),
+            agents.components().clone(),
+            node.node_id,
+        ));
+        drain.spawn_until_drain(cluster_map::report_left_out(
+            self.pipeline.exposure.clone(),
             agents.components().clone(),
             node.node_id,
         ));

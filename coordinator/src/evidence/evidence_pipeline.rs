@@ -18,6 +18,7 @@ use crate::{
         flow_summaries::{FlowQuery, FlowQueryResult, FlowSummaries},
         ingest::SensorIngest,
         judge_worker::JudgeHandle,
+        pod_blocks,
         policy_preview::{self, PolicyPreview, PreviewRequest, Recording},
         preview_threads::PreviewError,
         routing::{Ownership, PeerLinks, Router, SensorCount},
@@ -25,6 +26,7 @@ use crate::{
         second_owner::SecondOwner,
         standing::StandingHub,
     },
+    exposure::{self, Exposure},
     feeds::FeedSets,
     history::History,
     memory::MemoryLimit,
@@ -75,6 +77,7 @@ pub struct EvidencePipeline {
     feed_sets: FeedSets,
     /// Only the watches of the API server change it.
     pub(crate) cluster_map: watch::Sender<ClusterMap>,
+    pub(crate) exposure: watch::Receiver<Arc<Exposure>>,
     pub(crate) decoys: Arc<DecoyHub>,
     honeytokens: Arc<HoneytokenHub>,
     standing: Arc<StandingHub>,
@@ -135,6 +138,7 @@ impl EvidencePipeline {
         tokio::spawn(stop.clone().run_until_cancelled_owned(packs));
         let decoys = DecoyHub::new(consensus.clone(), agents.clone(), summaries.clone(), feed_sets.clone());
         let pipeline = Self {
+            exposure: exposure::start(cluster_map.subscribe(), &stop),
             decoys: Arc::new(decoys),
             honeytokens: HoneytokenHub::start(consensus.clone(), &stop),
             standing: StandingHub::start(consensus.clone(), agents.clone(), data_dir, &stop),
@@ -164,6 +168,8 @@ impl EvidencePipeline {
             stop,
         };
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(update_sensor_count(pipeline.clone())));
+        let lifting = pod_blocks::lift_ended(pipeline.consensus.clone(), pipeline.cluster_map());
+        tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(lifting));
         let rollout_task = rollouts::drive_rollouts(pipeline.consensus.clone(), pipeline.agents.clone());
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(rollout_task));
         tokio::spawn(
@@ -173,7 +179,13 @@ impl EvidencePipeline {
                 .run_until_cancelled_owned(rollouts::finish_reverts(pipeline.consensus.clone())),
         );
         let (consensus, agents) = (pipeline.consensus.clone(), pipeline.agents.clone());
-        let alert_task = alerts::record(consensus, agents, pipeline.events.clone(), pipeline.content.clone());
+        let alert_task = alerts::record(
+            consensus,
+            agents,
+            pipeline.events.clone(),
+            pipeline.content.clone(),
+            pipeline.cluster_map(),
+        );
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(alert_task));
         Ok(pipeline)
     }
@@ -194,6 +206,7 @@ impl EvidencePipeline {
             self.standing.clone(),
             self.capture.clone(),
             self.samples.clone(),
+            (self.exposure.clone(), self.cluster_map()),
             self.memory.waiting_evidence_bytes(),
             self.metrics.clone(),
             self.stop.clone(),
@@ -208,6 +221,7 @@ impl EvidencePipeline {
             self.consensus.clone(),
             self.agents.clone(),
             self.events.clone(),
+            self.exposure.clone(),
             self.metrics.clone(),
             self.stop.clone(),
         );

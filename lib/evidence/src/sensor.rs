@@ -1,5 +1,6 @@
 //! Gives a sensor its instructions about models and capture, and sends its samples and packets.
 
+use netguard_core::exposed::ExposedServices;
 use netguard_proto::{
     ingest::{Of, SensorMessage},
     v1,
@@ -16,8 +17,11 @@ const MAX_PAUSE: Duration = Duration::from_secs(24 * 3_600);
 /// The channels between a sensor and its uplink. Instructions stay in force while no coordinator is connected.
 #[derive(Debug)]
 pub struct SensorLink {
+    /// Whether the host is a node of Kubernetes.
+    pub is_node: watch::Sender<bool>,
     pub standing: watch::Sender<v1::StandingInstruction>,
     pub settings: watch::Sender<v1::GroupSettings>,
+    pub services: watch::Sender<ExposedServices>,
     pub learning: watch::Sender<v1::LearningInstruction>,
     /// The end of the pause of the capture. It stays when that time has passed.
     pub paused_until: watch::Sender<Option<Instant>>,

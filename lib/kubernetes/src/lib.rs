@@ -2,12 +2,16 @@
 //!
 //! Invariant: the map has only addresses, names and owners, and keeps them while the API server does not answer.
 
+mod events;
+pub mod login;
 mod map;
 pub mod request;
 mod watch;
 
+pub use events::PodEvents;
 pub use map::{
-    ClusterMap, ENFORCE_LABEL, Endpoint, EndpointPort, EndpointSlice, Fault, Node, ObjectName, Pod, Service,
-    ServicePorts, ServiceType, Workload,
+    ACCEPT_ANNOTATION, AccessLog, ClusterMap, Controller, ENFORCE_LABEL, Endpoint, EndpointPort,
+    EndpointSlice, Fault, Ingress, Node, ObjectName, Patch, Pod, Service, ServicePorts, ServiceType,
+    Workload,
 };
 pub use watch::watch;

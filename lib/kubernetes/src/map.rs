@@ -1,20 +1,24 @@
 //! Answers what an address and a port are in the cluster.
 
+mod access_log;
 mod endpoints;
 mod entry;
+mod ingress;
 mod namespace;
 mod node;
 mod pod;
 mod pods;
 mod service;
 
+pub use access_log::AccessLog;
 pub use endpoints::{Endpoint, EndpointPort, EndpointSlice};
 pub use entry::ObjectName;
 pub(crate) use entry::{Change, Entry, Table};
+pub use ingress::{Controller, Ingress, Patch};
 pub use namespace::ENFORCE_LABEL;
 pub use node::Node;
 pub use pod::{Pod, Workload};
-pub use service::{Service, ServicePorts, ServiceType};
+pub use service::{ACCEPT_ANNOTATION, Service, ServicePorts, ServiceType};
 
 use namespace::EnforcedNamespace;
 use netguard_core::{net::Prefix, time::Timestamp};
@@ -31,6 +35,8 @@ pub struct ClusterMap {
     nodes: Table<Node>,
     /// The name of the node that sends from each address.
     node_addresses: RedBlackTreeMapSync<IpAddr, String>,
+    /// The pod networks of all nodes, by their first addresses.
+    pod_networks: RedBlackTreeMapSync<IpAddr, Prefix>,
     pods: Pods,
     services: Table<Service>,
     slices: Table<EndpointSlice>,
@@ -86,6 +92,24 @@ impl ClusterMap {
         self.pods.at(address, time)
     }
 
+    /// Whether a network has an address that a pod has, had a short while ago, or can get from its node.
+    #[must_use]
+    pub fn has_pod_within(&self, network: Prefix) -> bool {
+        let nearest = self.pod_networks.range(..=network.last_address()).next_back();
+        nearest.is_some_and(|(_, of_node)| of_node.overlaps(&network)) || self.pods.has_within(network)
+    }
+
+    /// Returns when a pod last got or lost an address.
+    #[must_use]
+    pub fn address_changed_at(&self, address: IpAddr) -> Option<Timestamp> {
+        self.pods.changed_at(address)
+    }
+
+    #[must_use]
+    pub fn has_node(&self, name: &str) -> bool {
+        self.nodes.contains_key(&ObjectName::new("", name))
+    }
+
     /// Whether a namespace has [`ENFORCE_LABEL`].
     #[must_use]
     pub fn is_enforced(&self, namespace: &str) -> bool {
@@ -95,6 +119,12 @@ impl ClusterMap {
     /// Returns the Services that can be reached from outside the cluster, by namespace and name.
     pub fn services(&self) -> impl Iterator<Item = &Service> {
         self.services.values()
+    }
+
+    /// Whether both are snapshots between which no Service and no node has changed.
+    #[must_use]
+    pub fn shares_services_and_nodes(&self, other: &Self) -> bool {
+        self.services.ptr_eq(&other.services) && self.nodes.ptr_eq(&other.nodes)
     }
 
     /// Returns the endpoints of a Service, exposed or not.
@@ -113,6 +143,8 @@ impl ClusterMap {
         let addresses =
             self.nodes.values().flat_map(|node| node.sends_from().map(|it| (it, node.name.clone())));
         self.node_addresses = addresses.collect();
+        let networks = self.nodes.values().flat_map(|node| &node.pod_networks);
+        self.pod_networks = networks.map(|network| (network.address(), *network)).collect();
         true
     }
 

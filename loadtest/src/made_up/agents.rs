@@ -81,12 +81,14 @@ impl Agents {
             let drain = if host == SILENT { &agents.silent } else { &agents.all };
             let (samples, messages) = mpsc::channel(QUEUE);
             let link = SensorLink {
+                is_node: watch::Sender::default(),
                 standing: watch::Sender::default(),
                 learning: watch::Sender::default(),
                 paused_until: watch::Sender::default(),
                 packet_requests: mpsc::channel(1).0,
                 messages,
                 settings: Default::default(),
+                services: watch::Sender::default(),
             };
             agents.samples.push(samples);
             let updates = start_sensor(sensor, host, Some(link), None, drain).await?;
@@ -234,7 +236,8 @@ async fn start_sensor(
     };
     let services =
         std::iter::once(service("sshd", 22)).chain(WEB.contains(&host).then(|| service("nginx", 443)));
-    let report = netguard_proto::convert::LogReport { logs: logs.collect(), services: services.collect() };
+    let report =
+        netguard_proto::convert::LogReport { logs: logs.collect(), services: services.collect(), pods: None };
     let (_, logs) = watch::channel(report);
     let settings = UplinkSettings {
         sensor,

@@ -18,6 +18,7 @@ mod volumes;
 pub(super) use connections::capture_connections;
 pub(super) use container::{Container, FORMAT_KEY, PROGRAM_KEY, is_same_network};
 pub use engines::is_port_of_container;
+pub(crate) use pods::PodNetworks;
 pub(super) use programs::program_of_image;
 pub(super) use unwrapping::Unwrapper;
 
@@ -111,6 +112,11 @@ impl Containers {
 
     pub(super) fn has_runtime(&self) -> bool {
         self.runtimes().iter().any(|(_, directory)| directory.read_dir().is_ok())
+    }
+
+    /// Whether this host is a node of Kubernetes, and the logs of its pods can be read.
+    pub(super) fn has_pods(&self) -> bool {
+        self.root.join(pods::LOGS).read_dir().is_ok_and(|mut pods| pods.next().is_some())
     }
 
     pub(super) fn knows_docker(&self) -> bool {

@@ -68,6 +68,11 @@ impl Problem {
             remedy: "check `ip link`, and `interfaces` in its settings",
         },
         Self {
+            kind: "capture.pods_unseen",
+            meaning: "the sensor cannot capture the connection attempts of pods, so their scans count as those of the node",
+            remedy: "the sensor's log has the cause; restart the sensor, with CAP_NET_RAW",
+        },
+        Self {
             kind: "capture.paused",
             meaning: "an owner has paused the sensor, so it sees no packets",
             remedy: "`netguard capture` says until when; `netguard capture start` ends the pause",
@@ -243,6 +248,11 @@ impl Problem {
             remedy: "check its disk, and its log for the reason",
         },
         Self {
+            kind: "kubernetes.too_many_endpoints",
+            meaning: "traffic to some addresses of Services is not judged, since there are too many",
+            remedy: "expose at most 8,192 pairs of address and port, with at most 16 `externalIPs` for each Service",
+        },
+        Self {
             kind: "kubernetes.unreachable",
             meaning: "a coordinator cannot read from the Kubernetes API server, so it knows no new pod or Service",
             remedy: "check the API server and the coordinators' ClusterRole; protection goes on with the last map of the cluster",
@@ -401,6 +411,26 @@ impl Problem {
             kind: "sensor.quota",
             meaning: "a sensor has reached its quota of decisions, so further ones do not hold on other hosts",
             remedy: "if it is stolen, revoke it and run `netguard unblock --sensor HOST --yes`; otherwise raise `max_decisions_per_sensor` in the policy",
+        },
+        Self {
+            kind: "service.balancer",
+            meaning: "a load balancer hides the clients of a Kubernetes Service, so their attacks are not stopped",
+            remedy: "`netguard status` prints the remedy, with the Helm values for its ingress controller",
+        },
+        Self {
+            kind: "service.hides_clients",
+            meaning: "the log of a Kubernetes Service names nodes instead of its clients, so their attacks are not stopped",
+            remedy: "`netguard status` prints the remedy, with the Helm values for its ingress controller",
+        },
+        Self {
+            kind: "service.no_log",
+            meaning: "a Kubernetes Service has no access log that leads to blocks, so attacks inside TLS are not stopped",
+            remedy: "`netguard status` prints the remedy, with the Helm values for its ingress controller",
+        },
+        Self {
+            kind: "service.not_enforcing",
+            meaning: "blocked clients still reach a Kubernetes Service through its load balancer",
+            remedy: "`netguard status` prints the remedy, with the Helm values for its ingress controller",
         },
         Self {
             kind: "ssh.sessions_unseen",

@@ -66,12 +66,14 @@ impl Scene {
 async fn samples_wait_for_a_coordinator_that_reads_them_and_a_pause_lasts_at_most_a_day() {
     let ((samples, messages), (paused_until, mut pause)) = (mpsc::channel(1), watch::channel(None));
     let link = SensorLink {
+        is_node: watch::Sender::default(),
         standing: watch::Sender::default(),
         learning: watch::Sender::default(),
         paused_until,
         packet_requests: mpsc::channel(1).0,
         messages,
         settings: Default::default(),
+        services: watch::Sender::default(),
     };
     let sample = sensor_message::Of::Samples(Samples { batch: vec![1] });
     samples.send(sample.clone()).await.unwrap();

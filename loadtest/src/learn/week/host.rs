@@ -60,12 +60,14 @@ impl Host {
             honeytokens: None,
             decoy: None,
             sensor: Some(SensorLink {
+                is_node: watch::Sender::default(),
                 standing: watch::Sender::default(),
                 learning,
                 paused_until: watch::Sender::default(),
                 packet_requests: mpsc::channel(1).0,
                 messages: outgoing,
                 settings: Default::default(),
+                services: watch::Sender::default(),
             }),
         };
         let monitored = MonitoredAddresses {

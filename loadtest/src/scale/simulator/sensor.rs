@@ -76,12 +76,14 @@ pub(super) fn start(
         honeytokens: Some(watch::Sender::default()),
         decoy: None,
         sensor: Some(SensorLink {
+            is_node: watch::Sender::default(),
             standing: watch::Sender::default(),
             learning: watch::Sender::default(),
             paused_until: watch::Sender::default(),
             packet_requests: mpsc::channel(1).0,
             messages: mpsc::channel(1).1,
             settings: Default::default(),
+            services: watch::Sender::default(),
         }),
     };
     let (endpoints, (updates, received)) = (producer.endpoints().for_short_calls(), mpsc::channel(16));

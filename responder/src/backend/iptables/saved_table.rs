@@ -317,6 +317,7 @@ mod tests {
             filters_early: false,
             floods: BTreeSet::new(),
             scoped: BTreeSet::new(),
+            services: netguard_core::exposed::ExposedServices::default(),
             treatment: Treatment::default(),
         }
     }
