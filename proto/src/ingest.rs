@@ -21,7 +21,7 @@ mod generated {
     tonic::include_proto!("netguard.v1.SensorService");
 }
 
-/// The response header of a coordinator that gives credits.
+/// The response header without which sensors of 0.5.0 ignore their credit.
 pub const CREDITS_HEADER: &str = "netguard-credits";
 
 /// Returns the credit that an encoded batch costs. A message takes as much time as about 512 bytes of records.

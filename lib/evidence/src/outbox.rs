@@ -93,21 +93,17 @@ impl Outbox {
         self.fit_into_memory();
     }
 
-    /// Begins a stream. A coordinator without credits gets all retained batches, since it names no owners.
-    pub(crate) fn connect(&mut self, has_credits: bool) {
-        let limit = if has_credits { 0 } else { u64::MAX };
+    /// Begins a stream. Nothing may be sent before the first credit.
+    pub(crate) fn connect(&mut self) {
         self.stream = Some(Stream {
             since: Instant::now(),
             spent: 0,
-            limit,
+            limit: 0,
             window: 0,
             gathering: Duration::ZERO,
             emptied_at: None,
         });
         self.retained.begin_stream();
-        if !has_credits {
-            self.retained.send_again();
-        }
     }
 
     pub(crate) fn disconnect(&mut self) {
@@ -116,13 +112,13 @@ impl Outbox {
         }
     }
 
-    pub(crate) fn acknowledge(&mut self, sequence: u64, credit: Option<&Credit>) {
-        if let (Some(stream), Some(credit)) = (&mut self.stream, credit) {
+    pub(crate) fn acknowledge(&mut self, credit: &Credit) {
+        if let Some(stream) = &mut self.stream {
             (stream.limit, stream.window) = (credit.limit, credit.window);
             stream.gathering = Duration::from_millis(credit.gather_ms.into()).min(MAX_GATHERING);
             self.retained.confirm(credit.batches, &credit.owners);
         }
-        self.totals.count_acknowledged(self.retained.acknowledge(sequence), credit);
+        self.totals.count_acknowledged(self.retained.acknowledge(credit.acknowledged), credit);
         self.fit_into_memory();
     }
 
@@ -215,7 +211,7 @@ impl Outbox {
     pub(crate) fn expire(&mut self, now: Timestamp) {
         self.waiting.expire(now, self.stream.as_ref().map(|stream| stream.since), &mut self.totals);
         self.retained.expire(now);
-        // A coordinator without credits may have dropped all batches on their way, and only acknowledges a later one.
+        // While records are held back, an empty batch still carries the losses and the conditions.
         self.has_report |= self.waiting.bytes > 0;
         self.fit_into_memory();
     }

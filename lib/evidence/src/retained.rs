@@ -157,11 +157,6 @@ impl RetainedBatches {
         (self.sent, self.position, self.confirmed) = (self.acknowledged, 0, 0);
     }
 
-    /// Lets everything that is kept be sent again.
-    pub(crate) fn send_again(&mut self) {
-        self.sent = self.removed;
-    }
-
     pub(crate) fn has_unsent(&self) -> bool {
         self.sent + 1 < self.next_sequence()
     }

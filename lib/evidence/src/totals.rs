@@ -36,20 +36,18 @@ impl Totals {
         self.metrics.waiting.inc_by(records.cast_signed() - before.cast_signed());
     }
 
-    /// Counts acknowledged records. A coordinator without credits does not report which of them it refused.
-    pub(crate) fn count_acknowledged(&mut self, mut records: u64, credit: Option<&Credit>) {
+    /// Counts acknowledged records by what became of them.
+    pub(crate) fn count_acknowledged(&mut self, mut records: u64, credit: &Credit) {
         let mut take = |reported: u64| {
             let taken = reported.min(records);
             records -= taken;
             taken
         };
-        let judged = take(credit.map_or(u64::MAX, |credit| credit.judged));
+        let judged = take(credit.judged);
         self.sums.judged += judged;
         self.metrics.judged.inc_by(judged);
-        if let Some(credit) = credit {
-            self.count_shed("quarantined", take(credit.quarantined));
-            self.count_shed("network_not_accepted", take(credit.network_not_accepted));
-        }
+        self.count_shed("quarantined", take(credit.quarantined));
+        self.count_shed("network_not_accepted", take(credit.network_not_accepted));
         self.count_shed("invalid", records);
     }
 

@@ -22,7 +22,7 @@ use netguard_daemon::{drain::Drain, metrics::DropCounters, ticks::Ticks};
 use netguard_proto::{
     SLOW_INTERVAL,
     convert::{LogReport, address_bytes},
-    ingest::{CREDITS_HEADER, Of, SensorMessage, SensorServiceClient},
+    ingest::{Of, SensorMessage, SensorServiceClient},
     v1::{Credit, EvidenceTotals, SensorHello, SensorInstruction, sensor_instruction},
 };
 use std::{
@@ -72,8 +72,6 @@ pub(crate) struct Uplink {
     /// Other hosts whose logs the program receives, and how many of them the last hello contained.
     log_hosts: (BTreeSet<IpAddr>, usize),
     pub(crate) outbox: Outbox,
-    /// Whether the coordinator of this stream gives credits.
-    has_credits: bool,
     reported_conditions: Vec<String>,
     losses_reported_at: tokio::time::Instant,
     /// The current conditions of each thread.
@@ -112,7 +110,6 @@ impl Uplink {
             log_hosts: (BTreeSet::new(), 0),
             watched,
             outbox: Outbox::new(retained, Totals::new(metrics.clone(), dropped.clone())),
-            has_credits: false,
             reported_conditions: Vec::new(),
             losses_reported_at: tokio::time::Instant::now(),
             conditions: BTreeMap::new(),
@@ -219,12 +216,11 @@ impl Uplink {
             .accept_during(Box::pin(client.stream_evidence(ReceiverStream::new(stream))), updates)
             .await
             .with_context(|| format!("{address} refused the stream of evidence"))?;
-        self.has_credits = response.metadata().contains_key(CREDITS_HEADER);
         let mut instructions = response.into_inner();
         tracing::info!(coordinator = %address, epoch = self.outbox.epoch, "connected");
         self.metrics.connected.set(1);
         self.connected.send_replace(true);
-        self.outbox.connect(self.has_credits);
+        self.outbox.connect();
         // Flow summaries are sent only after the coordinator has reported how much it accepts.
         self.flows.budget = None;
         self.reads_samples = false;
@@ -274,7 +270,7 @@ impl Uplink {
                     if self.outbox.is_among_many_hosts() {
                         summaries.reset_after(SLOW_INTERVAL);
                     }
-                    has_totals = self.has_credits && reported_totals != self.outbox.totals.sums;
+                    has_totals = reported_totals != self.outbox.totals.sums;
                     are_flows_due = true;
                 }
                 instruction = instructions.message() => match instruction? {
@@ -354,22 +350,17 @@ impl Uplink {
         changed
     }
 
-    fn acknowledge(&mut self, sequence: u64, credit: Option<&Credit>) {
-        self.outbox.acknowledge(sequence, credit);
+    fn acknowledge(&mut self, credit: &Credit) {
+        self.outbox.acknowledge(credit);
         self.metrics.acknowledged.set(i64::try_from(self.outbox.retained.acknowledged).unwrap_or(i64::MAX));
     }
 
     fn handle_instruction(&mut self, instruction: SensorInstruction) {
         self.endpoints.known().remember(&instruction.coordinators);
         match instruction.of {
-            Some(sensor_instruction::Of::Acknowledged(sequence)) => self.acknowledge(sequence, None),
-            Some(sensor_instruction::Of::Credit(credit)) => {
-                self.acknowledge(credit.acknowledged, Some(&credit))
-            }
-            Some(sensor_instruction::Of::Resend(resend)) => {
-                tracing::debug!(why = %resend.why.escape_debug(), "sending the retained batches again");
-                self.outbox.retained.send_again();
-            }
+            Some(sensor_instruction::Of::Credit(credit)) => self.acknowledge(&credit),
+            // These are only sent after a hello without `settled`.
+            Some(sensor_instruction::Of::Acknowledged(_) | sensor_instruction::Of::Resend(_)) => {}
             Some(sensor_instruction::Of::FlowBudget(budget)) => {
                 self.flows.budget = Some(budget.bytes_per_second);
             }

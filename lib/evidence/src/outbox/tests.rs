@@ -58,7 +58,7 @@ struct Peer {
 
 impl Peer {
     fn connect(outbox: &mut Outbox, window: u64, owners: &[(u64, u64)]) -> Self {
-        outbox.connect(true);
+        outbox.connect();
         let owners = owners.iter().map(|&(node, incarnation)| Owner { node, incarnation }).collect();
         let acknowledged = outbox.retained.acknowledged;
         let credit = Credit { limit: window, window, acknowledged, owners, ..Credit::default() };
@@ -89,7 +89,7 @@ impl Peer {
     }
 
     fn acknowledge(&mut self, outbox: &mut Outbox) {
-        outbox.acknowledge(self.credit.acknowledged, Some(&self.credit));
+        outbox.acknowledge(&self.credit);
         (self.credit.judged, self.credit.owners) = (0, Vec::new());
     }
 
@@ -178,7 +178,7 @@ async fn without_credit_nothing_is_sent_and_fresh_evidence_passes_the_backlog() 
     let mut outbox = outbox();
     outbox.add(update(0..1, Proof::None));
     tokio::time::advance(Duration::from_secs(1)).await;
-    outbox.connect(true);
+    outbox.connect();
     outbox.add(update(1..2, Proof::None));
     tokio::time::advance(Duration::from_secs(31)).await;
     outbox.add(update(2..3, Proof::None));
@@ -223,24 +223,15 @@ fn only_moved_subjects_are_repeated_and_after_fresh_evidence() {
 }
 
 #[test]
-fn a_coordinator_without_credits_gets_all_batches_of_five_minutes_again() {
+fn a_batch_without_an_acknowledgement_for_five_minutes_is_sent_again_without_its_records() {
     let mut outbox = outbox();
-    let mut send = |new, at| {
-        outbox.connect(false);
-        outbox.add(update(new, Proof::None));
-        let next = || outbox.may_send().then(|| outbox.take_next(at).unwrap());
-        let sent: Vec<_> = std::iter::from_fn(next).map(|batch| (batch.count, batch.header.again)).collect();
-        outbox.acknowledge(1, None);
-        outbox.acknowledge(99, None);
-        sent
-    };
-    assert_eq!(send(0..1, now()), [(1, false)]);
-    assert_eq!(send(1..3, now()), [(1, true), (2, false)]);
-    assert_eq!(
-        send(3..6, now().saturating_add(Duration::from_secs(301))),
-        [(0, true), (0, true), (3, false)]
-    );
-    assert_eq!((outbox.totals.sums.judged, shed(&outbox)), (1, vec![("unconfirmed", 2)]));
+    outbox.add(update(0..2, Proof::None));
+    Peer::connect(&mut outbox, 1 << 20, &[]).receive(&mut outbox);
+
+    Peer::connect(&mut outbox, 1 << 20, &[]);
+    let again = outbox.take_next(now().saturating_add(Duration::from_secs(301))).unwrap();
+    assert_eq!((again.count, again.header.again), (0, true));
+    assert_eq!(shed(&outbox), [("unconfirmed", 2)]);
 }
 
 #[test]

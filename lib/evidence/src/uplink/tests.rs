@@ -52,12 +52,14 @@ impl Scene {
         Self { updates, accepted, dropped, drain, _senders: (identity_sender, watched_sender) }
     }
 
-    /// Waits for the next stream, and returns it with its hello.
+    /// Waits for the next stream, gives it unlimited credit, and returns it with its hello.
     async fn hello(&mut self) -> (SensorHello, BoxStream<SensorMessage>, Instructions) {
         let accepted = tokio::time::timeout(TIMEOUT, self.accepted.recv()).await;
         let OpenCall { requests: mut messages, answers: instructions } = accepted.unwrap().unwrap();
         let hello = messages.next().await.unwrap().unwrap();
         let Some(sensor_message::Of::Hello(hello)) = hello.of else { panic!("{hello:?}") };
+        let of = Some(sensor_instruction::Of::Credit(Credit { limit: u64::MAX, ..Credit::default() }));
+        instructions.send(Ok(SensorInstruction { of, ..SensorInstruction::default() })).await.unwrap();
         (hello, messages, instructions)
     }
 }

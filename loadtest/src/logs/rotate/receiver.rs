@@ -12,7 +12,7 @@ use netguard_daemon::server;
 use netguard_proto::{
     MAX_MESSAGE_BYTES,
     v1::{
-        EvidenceBatch, SensorInstruction, SensorMessage, Subject, sensor_instruction, sensor_message,
+        Credit, EvidenceBatch, SensorInstruction, SensorMessage, Subject, sensor_instruction, sensor_message,
         sensor_service_server::{SensorService, SensorServiceServer},
         subject,
     },
@@ -87,22 +87,24 @@ impl LineCounts {
         mut messages: Streaming<SensorMessage>,
         instructions: mpsc::Sender<Result<SensorInstruction, Status>>,
     ) {
-        let mut epoch = 0;
+        let (mut epoch, mut credit) = (0, Credit { limit: u64::MAX, ..Credit::default() });
         while let Ok(Some(message)) = messages.message().await {
             match message.of {
-                Some(sensor_message::Of::Hello(hello)) => epoch = hello.epoch,
+                Some(sensor_message::Of::Hello(hello)) => {
+                    (epoch, credit.acknowledged) = (hello.epoch, hello.settled());
+                }
                 Some(sensor_message::Of::Batch(batch)) => {
                     self.lock().add(epoch, &batch);
-                    let acknowledged = SensorInstruction {
-                        of: Some(sensor_instruction::Of::Acknowledged(batch.sequence)),
-                        reads_all_subjects: true,
-                        ..SensorInstruction::default()
-                    };
-                    if instructions.send(Ok(acknowledged)).await.is_err() {
-                        return;
-                    }
+                    credit.batches += 1;
+                    (credit.acknowledged, credit.judged) = (batch.sequence, batch.records.len() as u64);
                 }
-                _ => {}
+                _ => continue,
+            }
+            let of = Some(sensor_instruction::Of::Credit(credit.clone()));
+            let instruction =
+                SensorInstruction { of, reads_all_subjects: true, ..SensorInstruction::default() };
+            if instructions.send(Ok(instruction)).await.is_err() {
+                return;
             }
         }
     }
