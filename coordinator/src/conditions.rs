@@ -9,7 +9,7 @@ mod services;
 pub(crate) use feeds::{of_feed, of_unused_sets};
 pub(crate) use models::NO_ROOM_FOR_MODELS;
 pub(crate) use relay::{START_RELAY, has_channels};
-pub(crate) use services::Exposure;
+pub(crate) use services::ServiceStates;
 
 use crate::enforcement::agents::{COMPONENT_ROLE, Fleet};
 use netguard_core::{alert::Problem, identity::Role, logs::LogState, policy::Policy, time::Timestamp};

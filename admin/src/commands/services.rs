@@ -7,7 +7,7 @@ use crate::{
     output::{View, table},
 };
 use netguard_proto::{
-    json::{ExposedService, ServiceOnHost, Services},
+    json::{KubernetesService, ServiceOnHost, Services},
     v1::WebsiteConnection,
 };
 use serde::Serialize;
@@ -61,14 +61,14 @@ pub fn describe_services(list: &Services) -> String {
         text += &format!("\n\n{}", describe_exposed(&list.kubernetes));
     }
     let has_remedy = list.services.iter().any(|it| !it.service.remedy.is_empty() && !it.service.accepted);
-    if has_remedy || list.kubernetes.iter().any(ExposedService::needs_remedy) {
+    if has_remedy || list.kubernetes.iter().any(KubernetesService::needs_remedy) {
         text += "\nYou can also accept a service as it is: see docs/services.md.";
     }
     text
 }
 
 /// Returns a table of the Services of Kubernetes, followed by their remedies and values.
-fn describe_exposed(services: &[ExposedService]) -> String {
+fn describe_exposed(services: &[KubernetesService]) -> String {
     let rows = services.iter().map(|service| {
         let accepted = if service.accepted { " (accepted)" } else { "" };
         [
@@ -98,14 +98,14 @@ mod tests {
 
     #[test]
     fn an_exposed_service_is_a_row_with_its_values_below() {
-        let service = v1::ExposedService {
+        let service = v1::KubernetesService {
             name: "edge/traefik".into(),
             r#type: "NodePort".into(),
             ports: vec![v1::ExposedPort { port: 80, node_port: 30_080, protocol: "tcp".into() }],
             why: "no log".into(),
             remedy: "turn it on".into(),
             changes: vec![v1::ServiceChange { target: "Helm values".into(), json: "{}".into() }],
-            ..v1::ExposedService::default()
+            ..v1::KubernetesService::default()
         };
         assert_eq!(
             describe_exposed(&[service.into()]),

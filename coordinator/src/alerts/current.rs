@@ -2,7 +2,7 @@
 
 use super::{standing, widespread};
 use crate::{
-    conditions::{Exposure, UNCONFIRMED_NETWORKS},
+    conditions::{ServiceStates, UNCONFIRMED_NETWORKS},
     content::{ContentHub, incomplete_packs},
     enforcement::agents::{Agents, Fleet},
     events::EventHub,
@@ -128,7 +128,7 @@ impl CurrentState {
         found.extend(live.connected().flat_map(standing::of_host));
         found.extend(incomplete_packs(&ledger, &self.content).iter().map(standing::of_pack));
         let map = self.cluster_map.borrow().clone();
-        found.extend(standing::of_services(Exposure::of(&map, live, now)));
+        found.extend(standing::of_services(ServiceStates::of(&map, live, now)));
         found.extend(standing::of_clocks(&self.consensus.clock_differences(), voters));
         found
     }

@@ -2,7 +2,7 @@
 
 use crate::{
     conditions::{
-        DECISIONS_FULL, EVIDENCE_IGNORED, Exposure, HostCondition, of_components, of_decoy, of_ledger,
+        DECISIONS_FULL, EVIDENCE_IGNORED, HostCondition, ServiceStates, of_components, of_decoy, of_ledger,
     },
     content::IncompletePack,
     enforcement::agents::Fleet,
@@ -57,8 +57,8 @@ pub(super) fn of_cluster(
 }
 
 /// Returns the conditions of exposed Services. A summary has no room for their values.
-pub(super) fn of_services(exposure: Exposure) -> impl Iterator<Item = StandingCondition> {
-    exposure.conditions.into_iter().map(|found| {
+pub(super) fn of_services(states: ServiceStates) -> impl Iterator<Item = StandingCondition> {
+    states.conditions.into_iter().map(|found| {
         let (kind, service) = (found.condition.name, found.named.join(", "));
         let summary = format!("{service}: {}", Problem::describe(&kind));
         StandingCondition { patience: PATIENCE, ..warning(&kind, Concern::Cluster, &service, summary) }

@@ -24,33 +24,33 @@ const MAX_CONDITIONS: usize = 32;
 
 /// The exposed Services, and what keeps them from being protected.
 #[derive(Debug, Default)]
-pub(crate) struct Exposure {
+pub(crate) struct ServiceStates {
     /// The unprotected ones first.
-    pub(crate) services: Vec<v1::ExposedService>,
+    pub(crate) services: Vec<v1::KubernetesService>,
     pub(crate) conditions: Vec<HostCondition>,
 }
 
-impl Exposure {
+impl ServiceStates {
     pub(crate) fn of(map: &ClusterMap, fleet: &Fleet, now: Timestamp) -> Self {
         let reports = Reports::new(map, fleet, now);
-        let (mut exposure, mut exposed_pods) = (Self::default(), BTreeSet::new());
+        let (mut states, mut exposed_pods) = (Self::default(), BTreeSet::new());
         for service in map.services() {
             let facts = reports.about(service);
             exposed_pods.extend(facts.pods.iter().map(|pod| pod.name.to_string()));
             let assessment = Assessment::of(&facts);
             if !facts.is_accepted() {
-                exposure.conditions.extend(assessment.findings.iter().map(|it| describe(service, it)));
+                states.conditions.extend(assessment.findings.iter().map(|it| describe(service, it)));
             }
-            exposure.services.push(row(&facts, assessment));
+            states.services.push(row(&facts, assessment));
         }
-        exposure.conditions.extend(of_other_pods(&reports, &exposed_pods));
-        exposure.conditions.truncate(MAX_CONDITIONS);
-        exposure.services.sort_by_key(|service| (service.protection(), service.accepted));
-        exposure
+        states.conditions.extend(of_other_pods(&reports, &exposed_pods));
+        states.conditions.truncate(MAX_CONDITIONS);
+        states.services.sort_by_key(|service| (service.protection(), service.accepted));
+        states
     }
 
     /// Returns the rows whose names contain a text.
-    pub(crate) fn search(self, text: &str) -> Vec<v1::ExposedService> {
+    pub(crate) fn search(self, text: &str) -> Vec<v1::KubernetesService> {
         let text = text.to_ascii_lowercase();
         self.services.into_iter().filter(|service| service.name.contains(&text)).take(MAX_ROWS).collect()
     }
@@ -83,7 +83,7 @@ fn describe(service: &Service, finding: &Finding) -> HostCondition {
     condition(format!("Service {}", service.name), finding.kind, what)
 }
 
-fn row(facts: &Facts<'_>, assessment: Assessment) -> v1::ExposedService {
+fn row(facts: &Facts<'_>, assessment: Assessment) -> v1::KubernetesService {
     let service = facts.service;
     let service_type = match service.service_type {
         ServiceType::ClusterIp => "ClusterIP",
@@ -98,7 +98,7 @@ fn row(facts: &Facts<'_>, assessment: Assessment) -> v1::ExposedService {
     };
     let patches = Patch::joined(assessment.findings.into_iter().flat_map(|finding| finding.patches));
     let change = |patch: Patch| v1::ServiceChange { target: patch.target, json: patch.json.to_string() };
-    v1::ExposedService {
+    v1::KubernetesService {
         name: service.name.to_string(),
         r#type: service_type.to_owned(),
         traffic_policy: if service.is_local { "Local" } else { "Cluster" }.to_owned(),

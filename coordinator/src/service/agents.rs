@@ -6,7 +6,7 @@ use super::{
     text::{escape_input, parse_agent_id, parse_role},
     writer::{ChangeContext, Written},
 };
-use crate::{caller::Caller, conditions::Exposure, enforcement::agents::Fleet, single_host};
+use crate::{caller::Caller, conditions::ServiceStates, enforcement::agents::Fleet, single_host};
 use netguard_cluster::wall_clock;
 use netguard_core::{alert::Concern, identity::Role, kind::Kind, net::Prefix, time::Timestamp};
 use netguard_ledger::{self as ledger, Command, Outcome, ReportedNetworks};
@@ -90,12 +90,12 @@ impl Service {
         });
         let (rows, mut page) =
             hosts::select(rows.collect(), query).map_err(|error| ServiceError::invalid(error.to_string()))?;
-        let exposure = self.exposure(&fleet);
-        for service in &exposure.services {
+        let states = self.service_states(&fleet);
+        for service in &states.services {
             page.services.get_or_insert_default().add_exposed(service.protection());
         }
         if query.with_exposed_services && query.page.is_empty() && query.skip == 0 {
-            page.exposed_services = exposure.search(&query.search);
+            page.exposed_services = states.search(&query.search);
         }
         let registered =
             |row: &Row<'_>| ledger.agent(*roles.iter().find(|it| it.name() == row.role)?, row.id);
@@ -103,9 +103,9 @@ impl Service {
         Ok(AgentList { page: Some(page), ..self.with_details(rows, roles).await })
     }
 
-    pub(super) fn exposure(&self, fleet: &Fleet) -> Exposure {
+    pub(super) fn service_states(&self, fleet: &Fleet) -> ServiceStates {
         let map = self.shared.pipeline.cluster_map().borrow().clone();
-        Exposure::of(&map, fleet, wall_clock::now())
+        ServiceStates::of(&map, fleet, wall_clock::now())
     }
 
     async fn with_details(&self, rows: Vec<&ledger::Agent>, roles: &[Role]) -> AgentList {

@@ -63,8 +63,8 @@ impl Service {
         let derived =
             of_ledger(&ledger, &reported, may_have_relay && view.leader.is_some(), wall_clock::now());
         let (mut logs, mut services) = (host_logs(fleet.connected()), host_services(fleet.connected()));
-        let exposure = self.exposure(&fleet);
-        services.extend(exposure.summaries());
+        let states = self.service_states(&fleet);
+        services.extend(states.summaries());
         let more_logs_and_services =
             logs.len().saturating_sub(MAX_GROUPS) + services.len().saturating_sub(MAX_GROUPS);
         logs.truncate(MAX_GROUPS);
@@ -107,7 +107,7 @@ impl Service {
                 .into_iter()
                 .chain(reported)
                 .chain(derived)
-                .chain(exposure.conditions)
+                .chain(states.conditions)
                 .map(Into::into)
                 .collect(),
             no_alert_channel: !(may_have_relay && has_channels(&ledger, wall_clock::now())),

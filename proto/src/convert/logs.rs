@@ -58,7 +58,7 @@ impl v1::ServiceStatus {
     }
 }
 
-impl v1::ExposedService {
+impl v1::KubernetesService {
     #[must_use]
     pub fn protection(&self) -> Protection {
         self.state().into()

@@ -1,6 +1,6 @@
 //! The services of all hosts in one list.
 
-use super::{ExposedService, Hosts, ListeningService};
+use super::{Hosts, KubernetesService, ListeningService};
 use crate::{hosts::remedy_to_enforce, v1};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -21,7 +21,7 @@ pub struct Services {
     pub services: Vec<ServiceOnHost>,
     /// The Services that Kubernetes exposes. Only the first page has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub kubernetes: Vec<ExposedService>,
+    pub kubernetes: Vec<KubernetesService>,
 }
 
 impl From<v1::ListAgentsResponse> for Services {

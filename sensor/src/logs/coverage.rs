@@ -221,12 +221,8 @@ impl Coverage {
         let check = PodCheck { config, logs: &self.logs, witness, activity: &activity, now: now() };
         let reads_pods = self.discovery.is_on() && self.discovery.containers.has_pods();
         self.pods = reads_pods.then(|| check.report(&mut self.pod_histories));
-        // The forwarded ports of a node lead to Services and pods, which the coordinators know.
-        if !reads_pods {
-            for number in self.ports.forwarded(&ports, &activity, now()) {
-                ports
-                    .push(OpenPort { owner: Owner::Forwarded, ..comparison.unknown_port(number, false, "") });
-            }
+        for number in self.ports.forwarded(&ports, &activity, now()) {
+            ports.push(OpenPort { owner: Owner::Forwarded, ..comparison.unknown_port(number, false, "") });
         }
         for port in &mut ports {
             let has_named = |log| {

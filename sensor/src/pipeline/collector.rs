@@ -135,7 +135,7 @@ impl Sink for Collector {
             && session.service_bytes > 0
             && self.evidence.serves(&observation.flow)
         {
-            witness.services.add_served(&observation.flow, session, observation.at);
+            witness.services.add_served(&observation.flow, session, self.evidence.exposed(), observation.at);
         }
         // The slow requests that a proxy passes on must raise no shield, which would limit its connections.
         if let (Some(witness), FlowEvent::Ongoing(pattern, _)) = (&self.witness, &observation.event)

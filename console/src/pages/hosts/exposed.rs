@@ -6,7 +6,7 @@ use crate::{
 };
 use maud::{Markup, html};
 use netguard_core::logs::Protection;
-use netguard_proto::{json::ExposedService, v1};
+use netguard_proto::{json::KubernetesService, v1};
 
 const COLUMNS: [Column; 4] = [
     Column::new("Service", "", ""),
@@ -15,7 +15,7 @@ const COLUMNS: [Column; 4] = [
     Column::new("Program", "", "wide"),
 ];
 
-pub(super) fn section(services: &[v1::ExposedService]) -> Markup {
+pub(super) fn section(services: &[v1::KubernetesService]) -> Markup {
     let rows = html! { @for service in services { (row(&service.clone().into())) } };
     let caption = html! { "The Services that can be reached from outside the cluster." };
     html! {
@@ -25,7 +25,7 @@ pub(super) fn section(services: &[v1::ExposedService]) -> Markup {
     }
 }
 
-fn row(service: &ExposedService) -> Markup {
+fn row(service: &KubernetesService) -> Markup {
     let tone = match service.state {
         Protection::Protected => Tone::Good,
         _ if service.needs_remedy() => Tone::Bad,
@@ -52,7 +52,7 @@ fn row(service: &ExposedService) -> Markup {
     }
 }
 
-fn remedy(service: &ExposedService) -> Markup {
+fn remedy(service: &KubernetesService) -> Markup {
     html! {
         details {
             summary { "What to do" }
@@ -71,9 +71,10 @@ mod tests {
     #[test]
     fn values_are_shown_as_text_unless_the_service_is_accepted() {
         let change = v1::ServiceChange { target: "Helm values".into(), json: "<script>".into() };
-        let service = v1::ExposedService { name: "a/b".into(), changes: vec![change], ..Default::default() };
+        let service =
+            v1::KubernetesService { name: "a/b".into(), changes: vec![change], ..Default::default() };
         let open = section(std::slice::from_ref(&service)).into_string();
-        let accepted = section(&[v1::ExposedService { accepted: true, ..service }]).into_string();
+        let accepted = section(&[v1::KubernetesService { accepted: true, ..service }]).into_string();
 
         assert!(open.contains("&lt;script&gt;") && open.contains("unprotected"), "{open}");
         assert!(accepted.contains("(accepted)") && !accepted.contains("Helm values"), "{accepted}");

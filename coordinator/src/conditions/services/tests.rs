@@ -66,15 +66,15 @@ impl Site {
         self.report.checks.push(v1::CheckedPort { source: source.into(), port: NODE_PORT.into(), listed });
     }
 
-    fn exposure_in(&self, map: &ClusterMap) -> Exposure {
+    fn states_in(&self, map: &ClusterMap) -> ServiceStates {
         let pods = Some(v1::PodLogs { logs: vec![self.log.clone()], ..self.report.clone() });
         let agents = vec![AgentStatus { pods, ..agent("sensor") }.into(), self.responder.clone().into()];
         let state = LocalState { agents, ..LocalState::default() };
         let fleet = Agents::new(1, Default::default()).merge(vec![(1, Some(state))]);
-        Exposure::of(map, &fleet, Timestamp::from_secs(1_000))
+        ServiceStates::of(map, &fleet, Timestamp::from_secs(1_000))
     }
 
-    fn exposure(&self) -> Exposure {
+    fn states(&self) -> ServiceStates {
         let mut map = ClusterMap::listed();
         let (addresses, pod_networks) = (vec![[10, 0, 0, 11].into()], vec!["10.244.1.0/24".parse().unwrap()]);
         map.add_node(Node { name: "node-1".into(), addresses, pod_networks });
@@ -84,18 +84,18 @@ impl Site {
             self.service.clone(),
             EndpointSlice { service: "traefik".into(), ports: vec![], endpoints },
         );
-        self.exposure_in(&map)
+        self.states_in(&map)
     }
 
     #[track_caller]
     fn expect(&self, state: Protection, problems: &[&str]) {
-        let exposure = self.exposure();
-        let kinds: Vec<&str> = exposure.conditions.iter().map(|it| it.condition.name.as_str()).collect();
-        assert_eq!((exposure.services[0].protection(), &kinds[..]), (state, problems), "{exposure:?}");
+        let states = self.states();
+        let kinds: Vec<&str> = states.conditions.iter().map(|it| it.condition.name.as_str()).collect();
+        assert_eq!((states.services[0].protection(), &kinds[..]), (state, problems), "{states:?}");
     }
 
     fn changes(&self) -> Vec<(String, Value)> {
-        let changes = self.exposure().services.remove(0).changes;
+        let changes = self.states().services.remove(0).changes;
         changes.into_iter().map(|it| (it.target, serde_json::from_str(&it.json).unwrap())).collect()
     }
 }
@@ -128,7 +128,7 @@ fn traefik_with_its_defaults_behind_a_balancer_has_three_problems_and_gets_value
 
     site.service.is_accepted = true;
     site.expect(Protection::Unprotected, &[]);
-    assert!(site.exposure().services[0].accepted);
+    assert!(site.states().services[0].accepted);
 }
 
 #[test]
@@ -216,7 +216,7 @@ fn without_a_map_the_pod_is_named() {
     let mut site = Site::with_clients();
     site.log.unlisted_proxy = "10.0.0.11".into();
 
-    let conditions = site.exposure_in(&ClusterMap::default()).conditions;
+    let conditions = site.states_in(&ClusterMap::default()).conditions;
     let found: Vec<_> =
         conditions.iter().map(|it| (it.named[0].as_str(), it.condition.name.as_str())).collect();
     assert_eq!(found, [("pods of edge/traefik", "service.hides_clients")]);

@@ -118,6 +118,7 @@ mod tests {
             ended: at,
             has_request: true,
             is_http: false,
+            is_to_service: false,
         };
         let round = Round {
             served: clients.iter().map(served).collect(),

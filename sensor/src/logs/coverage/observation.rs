@@ -181,7 +181,14 @@ mod tests {
         for port in [8087, 8443] {
             activity.served.insert(
                 (port, false),
-                vec![Served { client: scanner, began: at, ended: at, has_request: false, is_http: false }],
+                vec![Served {
+                    client: scanner,
+                    began: at,
+                    ended: at,
+                    has_request: false,
+                    is_http: false,
+                    is_to_service: false,
+                }],
             );
         }
 

@@ -29,7 +29,7 @@ pub(super) enum Owner<'a> {
     #[default]
     Host,
     Container(&'a Publisher),
-    /// A guest, of which only packets are seen.
+    /// A guest or a pod, of which only packets are seen.
     Forwarded,
 }
 

@@ -3,13 +3,14 @@
 use super::history::{Clients, History, Mention, Round};
 use crate::logs::{
     ListedProxy, Log, LogId, LogReport, Logs, LogsConfig, Witness,
-    containers::Container,
+    containers::{Container, is_same_network},
     pod_sources::PodSources,
     statuses::{status, unlisted_proxy_of_pod},
     witness::{Activity, Peer, Served},
 };
 use netguard_core::{
     logs::{LogState, LogStatus, Program},
+    net::is_public,
     time::Timestamp,
 };
 use netguard_proto::{
@@ -85,14 +86,17 @@ impl PodCheck<'_> {
         })
     }
 
-    /// Returns the connections since the last check on which a pod has answered a request.
+    /// Returns the connections since the last check on which a pod has answered a request from the internet. Health
+    /// checks and requests of other pods are often left out of logs.
     fn requests_to(&self, pod: &Container) -> Vec<Served> {
+        let is_outsider =
+            |client| is_public(client) && !pod.addresses.iter().any(|own| is_same_network(*own, client));
         let mut found = Vec::new();
         for ((port, _), served) in &self.activity.served {
-            let is_to_pod = |served: &Served| {
-                self.witness.containers.port_of(pod, Peer::Client(served.client), self.now) == Some(*port)
-            };
-            found.extend(served.iter().copied().filter(|it| (it.has_request || it.is_http) && is_to_pod(it)));
+            let is_to_pod =
+                |client| self.witness.containers.port_of(pod, Peer::Client(client), self.now) == Some(*port);
+            let requests = served.iter().copied().filter(|it| it.has_request || it.is_http);
+            found.extend(requests.filter(|it| is_outsider(it.client) && is_to_pod(it.client)));
         }
         found
     }
@@ -152,6 +156,7 @@ mod tests {
             ended: began,
             has_request: true,
             is_http: false,
+            is_to_service: false,
         };
         let found = [(at(9), at(9)), (None, at(11)), (at(11), None)].map(|(request_at, message_at)| {
             mention(&PodSources { request_at, message_at, ..PodSources::default() }, &served)

@@ -36,8 +36,9 @@ impl PortStates {
         now: Timestamp,
     ) -> Vec<u16> {
         for number in TLS_PORTS {
-            let mut served =
-                activity.served.range((number, false)..=(number, true)).flat_map(|(_, served)| served);
+            let samples = activity.served.range((number, false)..=(number, true));
+            // The coordinators know the states of Services.
+            let mut served = samples.flat_map(|(_, served)| served).filter(|it| !it.is_to_service);
             if known.iter().any(|port| port.number == number && !port.is_udp) {
                 self.owned_at.insert(number, now);
                 self.forwarded_at.remove(&number);

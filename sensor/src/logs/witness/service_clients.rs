@@ -3,7 +3,7 @@
 use super::table::Table;
 use crate::logs::LogId;
 use foldhash::quality::RandomState;
-use netguard_core::{logs::ServiceKind, net::Protocol, time::Timestamp};
+use netguard_core::{exposed::ExposedServices, logs::ServiceKind, net::Protocol, time::Timestamp};
 use netguard_detect::{
     application::ApplicationProtocol, evidence::judged_login_service, flow::Session, packet::FiveTuple,
 };
@@ -30,6 +30,8 @@ pub(in crate::logs) struct Served {
     pub(in crate::logs) has_request: bool,
     /// Whether packets have shown unencrypted HTTP.
     pub(in crate::logs) is_http: bool,
+    /// Whether it went to an address of a Kubernetes Service.
+    pub(in crate::logs) is_to_service: bool,
 }
 
 /// What the address in a line is.
@@ -70,18 +72,26 @@ impl ServiceClients {
         }
     }
 
-    /// Samples a connection that has ended. A capture thread never waits for that.
-    pub(crate) fn add_served(&self, flow: &FiveTuple, session: &Session, ended: Timestamp) {
+    /// Samples a connection that has ended. A capture thread never waits for that. One to a Service counts for its node port.
+    pub(crate) fn add_served(
+        &self,
+        flow: &FiveTuple,
+        session: &Session,
+        exposed: &ExposedServices,
+        ended: Timestamp,
+    ) {
         if flow.protocol == Protocol::TCP {
             let has_request = session.opening.has_request_inside_tls();
+            let destination_port = exposed.counted_port(flow.destination, flow.destination_port);
             self.add(
-                flow,
+                &FiveTuple { destination_port, ..*flow },
                 Served {
                     client: flow.source,
                     began: ended.saturating_sub(session.duration),
                     ended,
                     has_request,
                     is_http: session.activity.service == Some(ApplicationProtocol::Http),
+                    is_to_service: exposed.has_address(flow.destination),
                 },
             );
         }
@@ -92,7 +102,14 @@ impl ServiceClients {
         if judged_login_service(flow.protocol, flow.destination_port, false).is_some() {
             self.add(
                 flow,
-                Served { client: flow.source, began: at, ended: at, has_request: false, is_http: false },
+                Served {
+                    client: flow.source,
+                    began: at,
+                    ended: at,
+                    has_request: false,
+                    is_http: false,
+                    is_to_service: false,
+                },
             );
         }
     }

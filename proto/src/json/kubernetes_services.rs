@@ -8,7 +8,7 @@ use serde::Serialize;
 shown! {
     /// A Service of Kubernetes that can be reached from outside the cluster.
     #[derive(Debug, Clone, Serialize, JsonSchema)]
-    pub struct ExposedService from service: v1::ExposedService where {
+    pub struct KubernetesService from service: v1::KubernetesService where {
         let protection = service.protection();
     } {
         /// `NAMESPACE/NAME`.
@@ -60,7 +60,7 @@ shown! {
     }
 }
 
-impl ExposedService {
+impl KubernetesService {
     /// Returns the ports as kubectl shows them: `80:30080/tcp,443:30443/tcp`.
     #[must_use]
     pub fn port_list(&self) -> String {
