@@ -114,12 +114,13 @@ impl Ledger {
     }
 
     fn offender(&self, decision: &Decision) -> Option<Prefix> {
+        // Another pod will have its address.
+        let is_of_pod = self.version() >= 8 && decision.kinds.contains(&Kind::Compromised);
         let counts = !decision.is_simulated()
             && self.is_judged(decision)
             && !decision.rests_on_contacts()
             && !decision.rests_on_model()
-            // This is the block of a pod, whose address another pod will have.
-            && !(self.version() >= 8 && decision.kinds.contains(&Kind::Compromised));
+            && !is_of_pod;
         decision.target.source().filter(|_| counts)
     }
 }
