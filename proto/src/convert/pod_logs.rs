@@ -11,6 +11,8 @@ pub const MAX_CLIENT_PORTS: usize = 16;
 /// Most pairs of a balancer and a port in a report.
 pub const MAX_CHECKED_PORTS: usize = 64;
 
+impl Eq for v1::PodLogs {}
+
 pub(super) fn checked_pod_logs(wire: v1::PodLogs) -> Result<v1::PodLogs, ConvertError> {
     at_most("pod_logs.logs", wire.logs.len(), MAX_POD_LOGS)?;
     at_most("pod_logs.checks", wire.checks.len(), MAX_CHECKED_PORTS)?;
