@@ -77,6 +77,6 @@ impl Agent {
             ..Default::default()
         }))
         .await;
-        self.receive(|it| *it == Instruction::Acknowledged(sequence)).await
+        self.receive(|it| matches!(it, Instruction::Credit(credit) if credit.acknowledged == sequence)).await
     }
 }

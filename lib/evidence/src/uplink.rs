@@ -359,8 +359,6 @@ impl Uplink {
         self.endpoints.known().remember(&instruction.coordinators);
         match instruction.of {
             Some(sensor_instruction::Of::Credit(credit)) => self.acknowledge(&credit),
-            // These are only sent after a hello without `settled`.
-            Some(sensor_instruction::Of::Acknowledged(_) | sensor_instruction::Of::Resend(_)) => {}
             Some(sensor_instruction::Of::FlowBudget(budget)) => {
                 self.flows.budget = Some(budget.bytes_per_second);
             }

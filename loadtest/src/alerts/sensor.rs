@@ -104,7 +104,7 @@ impl ReportingSensor {
     async fn acknowledged(&mut self) -> anyhow::Result<u64> {
         let instruction = self.instructions.message().await?.context("the coordinator ended the stream")?;
         Ok(match instruction.of {
-            Some(sensor_instruction::Of::Acknowledged(sequence)) => sequence,
+            Some(sensor_instruction::Of::Credit(credit)) => credit.acknowledged,
             _ => 0,
         })
     }

@@ -130,7 +130,7 @@ impl From<Hello> for v1::SensorHello {
             reads_standing: true,
             reads_services: false,
             service_addresses: Vec::new(),
-            settled: None,
+            settled: Some(0),
         }
     }
 }

@@ -1,5 +1,4 @@
-//! The live coordinators, which share the ownership of the subjects, and the times at which sensors have to send
-//! evidence again.
+//! The live coordinators, which share the ownership of the subjects.
 
 use netguard_cluster::raft::Consensus;
 use netguard_core::shard::NodeId;
@@ -8,20 +7,13 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
-use tokio::{sync::watch, time::Instant};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-
-/// How long the live set must stay unchanged before sensors are requested to send evidence again. A restart of all
-/// coordinators, or a node that fails repeatedly, then counts as one change.
-const SETTLE_FOR: Duration = Duration::from_millis(250);
-/// The longest wait for a live set that keeps changing.
-const MAX_SETTLE: Duration = Duration::from_secs(2);
 
 /// The live coordinators, as seen by this one. Clones share the same state.
 #[derive(Debug, Clone)]
 pub struct Ownership {
     live: watch::Sender<Arc<[NodeId]>>,
-    handovers: watch::Receiver<u64>,
     owners: watch::Sender<Arc<[(NodeId, u64)]>>,
     incarnations: Arc<Mutex<BTreeMap<NodeId, u64>>>,
 }
@@ -30,7 +22,7 @@ impl Ownership {
     /// Observes the cluster's live set until `stop`.
     pub(crate) fn observe(consensus: &Consensus, stop: CancellationToken) -> Self {
         let mut cluster = consensus.cluster();
-        let ownership = Self::new(&cluster.borrow_and_update().live, stop.clone());
+        let ownership = Self::new(&cluster.borrow_and_update().live);
         let observed = ownership.clone();
         tokio::spawn(stop.run_until_cancelled_owned(async move {
             while cluster.changed().await.is_ok() {
@@ -40,10 +32,9 @@ impl Ownership {
         ownership
     }
 
-    fn new(live: &[NodeId], stop: CancellationToken) -> Self {
+    fn new(live: &[NodeId]) -> Self {
         let owners = watch::Sender::new(live.iter().map(|node| (*node, 0)).collect());
-        let (live, changes) = watch::channel(live.into());
-        Self { live, handovers: count_handovers(changes, stop), owners, incarnations: Arc::default() }
+        Self { live: watch::Sender::new(live.into()), owners, incarnations: Arc::default() }
     }
 
     fn set_live(&self, now: &[NodeId]) {
@@ -68,7 +59,7 @@ impl Ownership {
         }
     }
 
-    /// Counts a handover for a restart that was too quick to change the live set.
+    /// Ends the waits of [`Self::changed_within`] after a restart that was too quick to change the live set.
     pub(crate) fn record_restart(&self) {
         self.live.send_modify(|_| {});
     }
@@ -91,31 +82,6 @@ impl Ownership {
         // The caller continues in both cases.
         drop(tokio::time::timeout_at(netguard_daemon::ticks::after(limit), live.changed()).await);
     }
-
-    /// Returns a counter that changes after subjects have moved to other owners and the live set has settled.
-    pub(crate) fn handovers(&self) -> watch::Receiver<u64> {
-        self.handovers.clone()
-    }
-}
-
-/// Counts the changes of the live set, each one after it has settled.
-fn count_handovers(
-    mut live: watch::Receiver<Arc<[NodeId]>>,
-    stop: CancellationToken,
-) -> watch::Receiver<u64> {
-    let (sender, receiver) = watch::channel(0);
-    live.mark_unchanged();
-    tokio::spawn(stop.run_until_cancelled_owned(async move {
-        while live.changed().await.is_ok() {
-            let deadline = Instant::now() + MAX_SETTLE;
-            while Instant::now() < deadline
-                && tokio::time::timeout(SETTLE_FOR, live.changed()).await.is_ok_and(|change| change.is_ok())
-            {
-            }
-            sender.send_modify(|count| *count += 1);
-        }
-    }));
-    receiver
 }
 
 #[cfg(test)]
@@ -124,7 +90,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_owners_change_only_with_the_live_set_or_an_incarnation() {
-        let ownership = Ownership::new(&[1, 2, 3], CancellationToken::new());
+        let ownership = Ownership::new(&[1, 2, 3]);
         let mut owners = ownership.owners();
         ownership.record_incarnation(2, 7);
         ownership.set_live(&[1, 2]);
@@ -132,20 +98,5 @@ mod tests {
         ownership.record_incarnation(2, 7);
         ownership.set_live(&[1, 2]);
         assert!(!owners.has_changed().unwrap());
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn changes_in_quick_succession_count_as_one_handover() {
-        let (sender, live) = watch::channel(Arc::from([1, 2, 3]));
-        let mut handed_over = count_handovers(live, CancellationToken::new());
-        for set in [&[1u64, 2][..], &[1], &[1, 3]] {
-            sender.send(Arc::from(set)).unwrap();
-            tokio::time::advance(Duration::from_millis(100)).await;
-        }
-        handed_over.changed().await.unwrap();
-        assert_eq!(*handed_over.borrow_and_update(), 1);
-        sender.send(Arc::from([1, 2, 3])).unwrap();
-        handed_over.changed().await.unwrap();
-        assert_eq!(*handed_over.borrow_and_update(), 2);
     }
 }

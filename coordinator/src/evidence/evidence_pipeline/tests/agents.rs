@@ -38,7 +38,6 @@ pub(super) struct Sensor {
     pub(super) sender: mpsc::Sender<v1::SensorMessage>,
     instructions: Streaming<v1::SensorInstruction>,
     sequence: u64,
-    pub(super) resends: usize,
     /// Batches that led to a decision, according to the coordinator.
     decided: Vec<u64>,
 }
@@ -81,7 +80,7 @@ impl Sensor {
         let mut client = SensorServiceClient::new(cluster.channel(node));
         let request = identified(ReceiverStream::new(messages), identity);
         let instructions = client.stream_evidence(request).await.unwrap().into_inner();
-        Self { sender, instructions, sequence: 0, resends: 0, decided: Vec::new() }
+        Self { sender, instructions, sequence: 0, decided: Vec::new() }
     }
 
     /// Sends a batch and returns its sequence number.
@@ -126,8 +125,7 @@ impl Sensor {
     pub(super) async fn until_acknowledged(&mut self, sequence: u64) {
         loop {
             match self.next().await.unwrap().expect("the stream continues") {
-                sensor_instruction::Of::Acknowledged(acknowledged) if acknowledged >= sequence => return,
-                sensor_instruction::Of::Resend(_) => self.resends += 1,
+                sensor_instruction::Of::Credit(credit) if credit.acknowledged >= sequence => return,
                 sensor_instruction::Of::Decided(sequence) => self.decided.push(sequence),
                 _ => {}
             }
@@ -144,13 +142,12 @@ impl Sensor {
         }
     }
 
+    /// Waits for a credit that names the owners, after which a sensor repeats its evidence.
     pub(super) async fn until_resend_requested(&mut self) {
-        let before = self.resends;
-        while self.resends == before {
-            if let sensor_instruction::Of::Resend(_) =
-                self.next().await.unwrap().expect("the stream continues")
-            {
-                self.resends += 1;
+        loop {
+            let instruction = self.next().await.unwrap().expect("the stream continues");
+            if matches!(instruction, sensor_instruction::Of::Credit(credit) if !credit.owners.is_empty()) {
+                return;
             }
         }
     }

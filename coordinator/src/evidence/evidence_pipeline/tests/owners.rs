@@ -89,18 +89,14 @@ mod long {
     async fn a_quick_change_to_another_release_and_back_lets_sensors_repeat_their_evidence() {
         let mut cluster = Cluster::of_three().await;
         let ownership = cluster.nodes[&1].pipeline.ownership.clone();
-        let handovers = || *ownership.handovers().borrow();
         let is_known = || ownership.owners().borrow().iter().any(|it| it.0 == 3 && it.1 != 0);
         until("the incarnation is known", async || is_known().then_some(())).await;
 
-        let before = handovers();
         cluster.imitate_another_release(3);
-        until("the downgrade is a handover", async || (!is_known() && handovers() > before).then_some(()))
-            .await;
+        until("the downgrade is a handover", async || (!is_known()).then_some(())).await;
 
-        let before = handovers();
         cluster.restart_pipeline(3).await;
-        until("the upgrade is a handover", async || (is_known() && handovers() > before).then_some(())).await;
+        until("the upgrade is a handover", async || is_known().then_some(())).await;
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -112,12 +108,8 @@ mod long {
             let incarnation =
                 || ownership.owners().borrow().iter().find(|it| it.0 == node && it.1 != 0).copied();
             let before = until("the incarnation is known", async || incarnation()).await;
-            let handovers = *ownership.handovers().borrow();
             cluster.restart_pipeline(node).await;
-            until("the restart is a handover", async || {
-                (incarnation()? != before && *ownership.handovers().borrow() > handovers).then_some(())
-            })
-            .await;
+            until("the restart is a handover", async || (incarnation()? != before).then_some(())).await;
             until_known(&cluster, source).await;
         }
         let mut sensor = Sensor::connect(&cluster, 1, "s1").await;

@@ -1,25 +1,22 @@
 //! Acknowledges a sensor's batches once the judges have them, and returns their credit.
 
-use super::{IngestState, Outbound, instructions::send, window::PendingBatch};
+use super::{IngestState, Outbound, window::PendingBatch};
 use crate::{enforcement::agents::Connection, evidence::ingest::credits::gather_ms};
 use netguard_proto::v1::{self, sensor_instruction::Of};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, mpsc};
 
-/// Runs until the last batch is acknowledged. `settled` comes from the hello of a sensor with credits.
+/// Runs until the last batch is acknowledged. `settled` comes from the hello.
 pub(super) async fn acknowledge(
     shared: &IngestState,
     connection: &Connection,
-    settled: Option<u64>,
+    settled: u64,
     pending: mpsc::Receiver<Box<PendingBatch>>,
     outbound: &Outbound,
 ) {
     let acks = Acknowledgements::default();
-    let following = acks.follow(shared, connection, settled.unwrap_or(0), pending);
-    match settled {
-        Some(_) => tokio::join!(biased; following, acks.send_credits(shared, outbound)),
-        None => tokio::join!(biased; following, acks.send_plain(outbound)),
-    };
+    let following = acks.follow(shared, connection, settled, pending);
+    tokio::join!(biased; following, acks.send_credits(shared, outbound));
 }
 
 #[derive(Debug, Default)]
@@ -66,18 +63,6 @@ impl Acknowledgements {
         }
         self.progress().has_ended = true;
         self.changed.notify_one();
-    }
-
-    /// Sends them to a sensor without credits, up to the last batch.
-    async fn send_plain(&self, outbound: &Outbound) {
-        let mut reported = 0;
-        while !self.is_complete(reported) {
-            self.changed.notified().await;
-            let credit = self.take();
-            if std::mem::replace(&mut reported, credit.batches) < credit.batches {
-                send(outbound, || Of::Acknowledged(credit.acknowledged)).await;
-            }
-        }
     }
 
     /// Sends them with credit, and with the owners whenever those have changed, up to the last batch.

@@ -43,21 +43,14 @@ impl SensorSession {
             self.shared.throttle.wait(&self.sensor).await;
         }
         let accepted = filtered?;
-        // An unreadable batch has cost credit too.
-        if accepted.is_none() && !self.window.has_credits {
-            return Ok(());
-        }
+        // An unreadable batch has cost credit too, so it is acknowledged like any other.
         let records = accepted.as_ref().map_or(0, |accepted| accepted.records.len());
         (outcome.sequence, outcome.judged) = (Batch::sequence_of(batch).unwrap_or(0), records as u64);
-        match self.window.reserve(records, batch.len()).await {
-            Some(place) => place.add(
+        if let Some(place) = self.window.reserve(records, batch.len()).await {
+            place.add(
                 outcome,
                 accepted.map(|accepted| self.shared.router.forward(accepted)).unwrap_or_default(),
-            ),
-            None => {
-                self.shared.metrics.count_dropped("ingest", "window_full", records as u64);
-                self.losses.add("coordinator.window_full", records as u64);
-            }
+            );
         }
         Ok(())
     }
@@ -84,7 +77,7 @@ impl SensorSession {
         }
         batch.refused += self.keep_to_role(&mut batch.records);
         let has_waited = batch.sent_at.is_some_and(|at| at.since(batch.cut_at) > CLOCK_TOLERANCE);
-        if self.window.has_credits && self.punctuality.is_delayed(batch.sent_at, now()) {
+        if self.punctuality.is_delayed(batch.sent_at, now()) {
             batch.sent_at = None;
         }
         let mut filtered = self.filter.filter(&mut batch, now());
@@ -123,7 +116,7 @@ impl SensorSession {
         self.losses.report(&self.shared.events, &self.sensor);
         self.set_conditions(&batch.conditions);
         // Evidence from the spool may be from before the host's networks changed.
-        let foreign = if self.window.has_credits && has_waited { 0 } else { filtered.foreign };
+        let foreign = if has_waited { 0 } else { filtered.foreign };
         self.check_error_budget(valid, batch.refused + foreign)?;
         // Repeated batches may be about networks that the host had before. Such records are dropped, but do not count
         // against the sensor.

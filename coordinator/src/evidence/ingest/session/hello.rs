@@ -4,7 +4,7 @@ use super::{
     EventLimits, IngestState, Outbound, SensorSession,
     acknowledgements::acknowledge,
     describe_connection,
-    instructions::{request_resends, run_all, send_changes, send_decoy_instructions, send_services},
+    instructions::{run_all, send_changes, send_decoy_instructions, send_services},
     losses::UnreportedLosses,
     outcomes::Outcomes,
     window::PendingWindow,
@@ -56,7 +56,7 @@ pub(super) async fn open_session(
     let Some(Of::Hello(hello)) = first.and_then(|message| message.of) else {
         return Err(Status::invalid_argument("the first message must be the hello"));
     };
-    let (settled, reads_services) = (hello.settled, hello.reads_services);
+    let (settled, reads_services) = (hello.settled(), hello.reads_services);
     let (exposure, map) = (shared.exposure.clone(), shared.cluster_map.clone());
     let services = ServiceAddresses::new(caller.spiffe.id.as_str().into(), &hello, exposure, map);
     let mut hello = Hello::try_from(hello)?;
@@ -94,7 +94,7 @@ pub(super) async fn open_session(
     for (name, action) in conditions.changes_at_hello() {
         shared.events.emit_condition(Role::Sensor, connection.id(), name, *action);
     }
-    let (window, pending) = PendingWindow::new(shared.credits.memory.clone(), settled.is_some());
+    let (window, pending) = PendingWindow::new(shared.credits.memory.clone());
     let budget = FlowSummaries::rate_per_sensor(shared.agents.connected_count(Role::Sensor));
     let of = Some(sensor_instruction::Of::FlowBudget(v1::FlowBudget { bytes_per_second: budget }));
     // If the sensor has gone already, the session notices it later.
@@ -104,9 +104,6 @@ pub(super) async fn open_session(
     let sensor: Arc<str> = hello.sensor_id.into();
     let content = is_sensor.then(|| shared.content.announcer(sensor.clone()));
     let mut instructions: Vec<BoxFuture<'static, ()>> = Vec::new();
-    if settled.is_none() {
-        instructions.push(Box::pin(request_resends(shared.clone(), outbound.clone())));
-    }
     let digests = shared.honeytokens.digests();
     instructions.push(Box::pin(send_changes(digests, sensor_instruction::Of::Honeytokens, outbound.clone())));
     let capture = is_sensor.then(|| shared.capture.connect(sensor.clone(), outbound.clone()));
@@ -177,7 +174,7 @@ pub(super) async fn open_session(
         punctuality: Punctuality::default(),
         named,
         networks_refreshed: Instant::now(),
-        sequence: BatchSequence::after(settled.unwrap_or(0)),
+        sequence: BatchSequence::after(settled),
         error_budget: ErrorBudget::default(),
         window,
         losses: UnreportedLosses::default(),

@@ -1,6 +1,6 @@
 //! Instructions to a sensor that do not depend on its messages.
 
-use super::{IngestState, Outbound};
+use super::Outbound;
 use crate::{
     evidence::decoys::{DecoyHub, REFRESH_INTERVAL},
     exposure::ServiceFeed,
@@ -30,22 +30,6 @@ pub(super) async fn send(outbound: &Outbound, instruction: impl FnOnce() -> Of) 
 pub(super) async fn run_all(senders: Vec<BoxFuture<'static, ()>>) {
     FuturesUnordered::from_iter(senders).collect::<()>().await;
     pending().await
-}
-
-/// Requests a sensor without credits to send its recent evidence again whenever subjects have moved to other owners. Also
-/// sends it the addresses of the coordinators, which may have changed then.
-pub(super) async fn request_resends(shared: Arc<IngestState>, outbound: Outbound) {
-    let mut handovers = shared.ownership.handovers();
-    handovers.mark_unchanged();
-    while handovers.changed().await.is_ok()
-        && let Ok(permit) = outbound.reserve().await
-    {
-        let why = "the live coordinators have changed, and with them the owners of the subjects".to_owned();
-        let of = Some(Of::Resend(v1::ResendRetained { why }));
-        shared.metrics.resend_requests.inc();
-        let coordinators = shared.cluster.borrow().agent_addresses();
-        permit.send(Box::new(Ok(v1::SensorInstruction { of, coordinators, ..Default::default() })));
-    }
 }
 
 /// Sends a value that is the same for all agents, now and after each change.

@@ -1,11 +1,11 @@
 //! Limits the evidence that waits for the judges.
 //!
 //! Invariant: at most [`MAX_BATCHES`] and [`MAX_BYTES`] of one sensor wait, and all sensors share one limit. Beyond that, a
-//! batch waits unread in the network. That of a sensor without credits is dropped after [`RESERVE_TIMEOUT`].
+//! batch waits unread in the network.
 
 use crate::evidence::routing::PendingAck;
 use netguard_core::evidence::EvidenceRecord;
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 /// With one batch per 100 ms these are about 25 s, much longer than it takes to detect a failed owner.
@@ -13,9 +13,6 @@ const MAX_BATCHES: usize = 256;
 /// Size after decoding, enough for about 5,000 records, which are several of the largest batches that sensors send. A
 /// larger batch has to wait until it is the only one.
 pub(in crate::evidence::ingest) const MAX_BYTES: usize = 4 << 20;
-/// How long a batch waits for space before it is dropped. It is longer than it takes to detect a failed owner, so that
-/// a sensor that repeats minutes of evidence is slowed down and not interrupted.
-const RESERVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The credit that a batch has cost, and what becomes of its valid records.
 #[derive(Debug, Default)]
@@ -42,7 +39,6 @@ pub(super) struct PendingWindow {
     batches: mpsc::Sender<Box<PendingBatch>>,
     own: Arc<Semaphore>,
     shared: Arc<Semaphore>,
-    pub(super) has_credits: bool,
 }
 
 /// A reservation for one batch.
@@ -54,12 +50,9 @@ pub(super) struct Reservation<'a> {
 
 impl PendingWindow {
     /// Returns the window, and the receiver from which batches come in the order in which they were added.
-    pub(super) fn new(
-        shared: Arc<Semaphore>,
-        has_credits: bool,
-    ) -> (Self, mpsc::Receiver<Box<PendingBatch>>) {
+    pub(super) fn new(shared: Arc<Semaphore>) -> (Self, mpsc::Receiver<Box<PendingBatch>>) {
         let (batches, pending) = mpsc::channel(MAX_BATCHES);
-        (Self { batches, own: Arc::new(Semaphore::new(MAX_BYTES)), shared, has_credits }, pending)
+        (Self { batches, own: Arc::new(Semaphore::new(MAX_BYTES)), shared }, pending)
     }
 
     /// Whether most of the sensor's memory is taken by evidence that waits for the judges.
@@ -67,21 +60,15 @@ impl PendingWindow {
         self.own.available_permits() < MAX_BYTES / 2
     }
 
-    /// Reserves memory for a batch with this number of records and encoded bytes. Returns `None` if there is not enough
-    /// in time.
+    /// Waits for the memory for a batch with this number of records and encoded bytes. Returns `None` if the stream has
+    /// ended.
     pub(super) async fn reserve(&self, records: usize, encoded_bytes: usize) -> Option<Reservation<'_>> {
         // The variable part of a record takes at most twice its encoded size in memory.
         let bytes = records * size_of::<EvidenceRecord>() + 2 * encoded_bytes;
         let bytes = u32::try_from(bytes.min(MAX_BYTES)).unwrap_or(u32::MAX);
-        let reserve = async {
-            let own = self.own.clone().acquire_many_owned(bytes).await.ok()?;
-            let shared = self.shared.clone().acquire_many_owned(bytes).await.ok()?;
-            Some(Reservation { slot: self.batches.reserve().await.ok()?, permits: [own, shared] })
-        };
-        if self.has_credits {
-            return reserve.await;
-        }
-        tokio::time::timeout(RESERVE_TIMEOUT, reserve).await.ok().flatten()
+        let own = self.own.clone().acquire_many_owned(bytes).await.ok()?;
+        let shared = self.shared.clone().acquire_many_owned(bytes).await.ok()?;
+        Some(Reservation { slot: self.batches.reserve().await.ok()?, permits: [own, shared] })
     }
 }
 
@@ -94,26 +81,30 @@ impl Reservation<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Duration;
+    use tokio::time::timeout;
+
+    const PATIENCE: Duration = Duration::from_secs(300);
 
     #[tokio::test(start_paused = true)]
     async fn a_sensor_has_a_bounded_number_of_batches_and_bytes_waiting() {
         let shared = Arc::new(Semaphore::new(128 << 20));
-        let (window, mut pending) = PendingWindow::new(shared.clone(), false);
+        let (window, mut pending) = PendingWindow::new(shared.clone());
         for _ in 0..MAX_BATCHES {
             window.reserve(1, 100).await.unwrap().add(BatchOutcome::default(), Vec::new());
         }
-        assert!(window.reserve(1, 100).await.is_none(), "too many batches");
+        assert!(timeout(PATIENCE, window.reserve(1, 100)).await.is_err(), "too many batches");
         while pending.try_recv().is_ok() {}
 
         let mut reserved = 0;
         assert!(!window.is_full());
-        while let Some(place) = window.reserve(256, 64 << 10).await {
+        while let Ok(Some(place)) = timeout(PATIENCE, window.reserve(256, 64 << 10)).await {
             place.add(BatchOutcome::default(), Vec::new());
             reserved += 1;
         }
         assert!(window.is_full());
         assert!((8..16).contains(&reserved), "{reserved} large batches");
-        let (other, _others) = PendingWindow::new(shared.clone(), false);
+        let (other, _others) = PendingWindow::new(shared.clone());
         assert!(other.reserve(256, 64 << 10).await.is_some(), "another sensor has memory of its own");
         while pending.try_recv().is_ok() {}
         assert!(
@@ -124,11 +115,11 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_batch_of_a_sensor_with_credits_waits_as_long_as_it_takes() {
+    async fn a_batch_waits_as_long_as_it_takes() {
         let shared = Arc::new(Semaphore::new(0));
-        let (window, _pending) = PendingWindow::new(shared.clone(), true);
+        let (window, _pending) = PendingWindow::new(shared.clone());
         let release = async {
-            tokio::time::sleep(100 * RESERVE_TIMEOUT).await;
+            tokio::time::sleep(PATIENCE).await;
             shared.add_permits(MAX_BYTES);
         };
         assert!(tokio::join!(window.reserve(1, 100), release).0.is_some());
