@@ -11,8 +11,8 @@ use serde::Serialize;
 
 const NO_SERVICE: &str = "the fleet's authority certifies no Service for ingress controllers: in NetGuard's Helm chart, \
     set responder.forwardAuth.enabled=true, and leave responder.forwardAuth.tlsSecret empty";
-const NO_FRONT: &str = "Behind a CDN or load balancer, name it in the policy's `trusted.fronts`. Otherwise it counts as \
-    the client.";
+const NO_FRONT: &str = "If a CDN or load balancer names its clients in X-Forwarded-For, list it in the policy's \
+    `trusted.fronts`. Otherwise it counts as the client.";
 
 #[derive(Serialize)]
 struct ControllerConfig {
