@@ -1,4 +1,5 @@
 //! Tests with real packets that a scoped block closes all endpoints of its Kubernetes Service, and no others.
+#![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
 use crate::namespaces::{Client, Namespaces, async_inside, echo, has_tools_and, run};
 use netguard_core::exposed::{ExposedService, ExposedServices};
