@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 /// The times are those of the latest lines.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct PodSources {
-    /// A request, a login, or a line in an unknown format.
+    /// A request or a login.
     pub(super) request_at: Option<Timestamp>,
-    /// Any other line, such as that about a failed handshake.
+    /// Any other line, such as one in an unknown format, or about a failed handshake.
     pub(super) message_at: Option<Timestamp>,
     /// A source that may be a node, a balancer or a pod.
     pub(super) inside_at: Option<Timestamp>,

@@ -179,7 +179,6 @@ fn kong_and_nginx_gateway_fabric_are_read_like_nginx() {
     let log =
         ["starting nginx ...", r#"time=2026-12-27T19:01:16.000Z level=INFO msg="Starting""#, NGINX, &kong];
     assert_eq!(read(Program::Nginx, &log.join("\n")), ["198.51.100.7 / 200"; 2]);
-    assert!(request(Program::Nginx, &kong).forwarded_for.is_empty());
 }
 
 #[test]

@@ -40,7 +40,6 @@ impl LineJudge {
                 sources.request_at = Some(at);
                 self.note_direct_source(sources, pod, canonical(login.source), at);
             }
-            Some(KnownLine::NotUnderstood) => sources.request_at = Some(at),
             _ => sources.message_at = Some(at),
         }
     }
