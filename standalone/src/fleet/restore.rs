@@ -28,7 +28,7 @@ use netguard_daemon::{config::layers::entries, remark, say};
 use std::{
     ffi::OsString,
     fs,
-    path::{Path, PathBuf},
+    path::PathBuf,
 };
 
 #[derive(Debug, Args)]
