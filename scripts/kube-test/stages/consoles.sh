@@ -2,7 +2,7 @@
 # Signs in at the web consoles, and lets an autoscaler set their number.
 source scripts/kube-test/stage.sh
 
-run_documented $page "kubectl exec -n $system netguard-0 -- netguard people add"
+quietly admin people add alice --role owner
 link=$(grep -m 1 -o '/ui/[^ ]*' "$work/last-command.log")
 forward=$(documented $page "kubectl port-forward")
 $forward >"$work/port-forward.log" 2>&1 &

@@ -65,6 +65,10 @@ open_shop
 probe "$traefik_http"
 eventually "an attacker who probes through Traefik is blocked" effective_block "$attacker"
 check "it gets no answer" gets_no_answer "$attacker" "$traefik_http"
+eventually "its event names the application behind Traefik" \
+    query 'select(.netguard | .workloads == ["shop/storefront"] and (.attacked_pods[0] | startswith("shop/storefront-")))' \
+    events "$attacker" --type decision
+check "and so does explain" prints 'attack on shop/storefront .pod storefront-' admin explain "$attacker"
 probe "$site_balancer:80"
 eventually "so is one behind the balancer" effective_block "$attacker"
 eventually "Traefik refuses it" is_refused "$attacker" "$site_balancer:80"

@@ -15,9 +15,8 @@ add_lasting_block
 check_lasting_block
 
 check "a new cluster simulates" has_mode simulate
-for command in status blocklist enforce; do
-    run_documented $page "kubectl exec -n $system netguard-0 -- netguard $command"
-done
-check "the documented command sets the mode" has_mode enforce
+run_documented $page "kubectl exec -n $system netguard-0 -- netguard status"
+quietly admin enforce
+check "enforce sets the mode" has_mode enforce
 run_documented $page "helm test"
 say "the chart's test passes"

@@ -2,7 +2,7 @@
 # Users administer NetGuard from outside the cluster, with the roles that RBAC gives them.
 source scripts/kube-test/stage.sh
 
-netguard=${NETGUARD_LAB_BIN:-target/debug}/netguard
+netguard=${NETGUARD_LAB_BIN:-target/debug}/netguard-admin
 laptops=$work/laptops target=198.51.100.99 alice=alice@example.com bob='oidc:auth0|Bob'
 rm -rf "$laptops"
 mkdir "$laptops"
