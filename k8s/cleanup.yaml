@@ -94,10 +94,6 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
-      nodeSelector:
-        kubernetes.io/os: linux
-      tolerations:
-        - operator: Exists
       securityContext:
         # Only root can use an added capability. All others are dropped.
         runAsUser: 0
@@ -105,6 +101,10 @@ spec:
           type: RuntimeDefault
         seLinuxOptions:
           type: spc_t
+      nodeSelector:
+        kubernetes.io/os: linux
+      tolerations:
+        - operator: Exists
       initContainers:
         - name: rules
           args: [responder, uninstall]

@@ -487,7 +487,7 @@ data:
   host.json: "{\n \"uid\": \"netguard-host\",\n \"title\": \"NetGuard: one host\",\n \"description\": \"Sensor and responder of the selected hosts.\",\n \"tags\": [\n  \"netguard\"\n ],\n \"schemaVersion\": 39,\n \"version\": 1,\n \"editable\": true,\n \"refresh\": \"30s\",\n \"time\": {\n  \"from\": \"now-6h\",\n  \"to\": \"now\"\n },\n \"links\": [\n  {\n   \"type\": \"dashboards\",\n   \"tags\": [\n    \"netguard\"\n   ],\n   \"title\": \"NetGuard\",\n   \"asDropdown\": true,\n   \"keepTime\": true\n  }\n ],\n \"templating\": {\n  \"list\": [\n   {\n    \"name\": \"source\",\n    \"label\": \"Prometheus\",\n    \"type\": \"datasource\",\n    \"query\": \"prometheus\"\n   },\n   {\n    \"name\": \"cluster\",\n    \"label\": \"Cluster\",\n    \"type\": \"query\",\n    \"datasource\": {\n     \"type\": \"prometheus\",\n     \"uid\": \"${source}\"\n    },\n    \"query\": \"label_values(netguard_build_info, cluster)\",\n    \"includeAll\": true,\n    \"allValue\": \".*\",\n    \"current\": {\n     \"text\": \"All\",\n     \"value\": \"$__all\"\n    },\n    \"refresh\": 2\n   },\n   {\n    \"name\": \"instance\",\n    \"label\": \"Host\",\n    \"type\": \"query\",\n    \"datasource\": {\n     \"type\": \"prometheus\",\n     \"uid\": \"${source}\"\n    },\n    \"query\": \"label_values(netguard_build_info{cluster=~\\\"$cluster\\\"}, instance)\",\n    \"multi\": true,\n    \"includeAll\": false,\n    \"refresh\": 2\n   }\n  ]\n },\n \"panels\": [\n  {\n   \"id\": 1,\n   \"type\": \"stat\",\n   \"title\": \"Interfaces watched\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_sensor_interfaces{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 2,\n   \"type\": \"stat\",\n   \"title\": \"Interfaces selected but not watched\",\n   \"description\": \"netguard-sensor interfaces shows the reason\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 4,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"green\",\n        \"value\": null\n       },\n       {\n        \"color\": \"red\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_sensor_interfaces_unwatched{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 3,\n   \"type\": \"stat\",\n   \"title\": \"Sensor connected\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 8,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"red\",\n        \"value\": null\n       },\n       {\n        \"color\": \"green\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"min(netguard_sensor_connected{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 4,\n   \"type\": \"stat\",\n   \"title\": \"Responder connected\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"red\",\n        \"value\": null\n       },\n       {\n        \"color\": \"green\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"min(netguard_responder_connected{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 5,\n   \"type\": \"stat\",\n   \"title\": \"Decisions that are not effective\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 16,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"green\",\n        \"value\": null\n       },\n       {\n        \"color\": \"red\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_responder_not_effective{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 6,\n   \"type\": \"timeseries\",\n   \"title\": \"Frames\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"pps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance, interface) (rate(netguard_sensor_frames_total{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}[5m]))\",\n     \"legendFormat\": \"{{instance}} {{interface}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 7,\n   \"type\": \"timeseries\",\n   \"title\": \"Traffic\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"Bps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance, interface) (rate(netguard_sensor_captured_bytes_total{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}[5m]))\",\n     \"legendFormat\": \"{{instance}} {{interface}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 8,\n   \"type\": \"timeseries\",\n   \"title\": \"Dropped or excluded\",\n   \"description\": \"Per second. capture.kernel counts packets that the sensor did not see\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance, stage, reason) (rate(netguard_dropped_total{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}[5m])) \u003e 0\",\n     \"legendFormat\": \"{{instance}} {{stage}} {{reason}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 9,\n   \"type\": \"timeseries\",\n   \"title\": \"Flows\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_sensor_flows{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    },\n    {\n     \"refId\": \"B\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_sensor_flow_emergency{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}\",\n     \"legendFormat\": \"{{instance}} emergency\"\n    }\n   ]\n  },\n  {\n   \"id\": 10,\n   \"type\": \"timeseries\",\n   \"title\": \"Entries in the firewall\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 20,\n    \"w\": 8,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_responder_elements{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 11,\n   \"type\": \"timeseries\",\n   \"title\": \"Packets stopped\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 8,\n    \"y\": 20,\n    \"w\": 8,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"pps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance) (rate(netguard_responder_stopped_packets_total{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}[5m]))\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 12,\n   \"type\": \"timeseries\",\n   \"title\": \"Memory\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 16,\n    \"y\": 20,\n    \"w\": 8,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"bytes\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_process_resident_memory_bytes{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  }\n ]\n}\n"
 ---
 # Source: netguard/templates/coordinator/access.yaml
-# In the whole cluster, coordinators only check the tokens of pods, and notice that nodes were deleted.
+# In the whole cluster, coordinators check the tokens of pods, and keep a map of addresses and names.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -505,8 +505,164 @@ rules:
     resources: [tokenreviews]
     verbs: [create]
   - apiGroups: [""]
-    resources: [nodes]
-    verbs: [list]
+    resources: [namespaces, nodes, pods, services]
+    verbs: [list, watch]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, watch]
+  # A pod that scans gets an Event.
+  - apiGroups: [events.k8s.io]
+    resources: [events]
+    verbs: [create, patch]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# For `netguard login`, coordinators read a user's request, ask for that user's role, and answer only their own requests.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-signer
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+rules:
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [get]
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests/approval, certificatesigningrequests/status]
+    verbs: [patch]
+  - apiGroups: [certificates.k8s.io]
+    resources: [signers]
+    resourceNames: [netguard.io/netguard-system.netguard]
+    verbs: [approve, sign]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# Bind it with a ClusterRoleBinding to the users and groups that are to be operators of NetGuard.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-operator
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+rules:
+  - apiGroups: [netguard.io]
+    resources: [fleets]
+    resourceNames: [netguard-system.netguard]
+    verbs: [operate]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [netguard-ca]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [netguard]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get]
+  # A WebSocket begins with GET, and newer API servers also require `create` for it.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get, create]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# Bind it with a ClusterRoleBinding to the users and groups that are to be owners of NetGuard.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-owner
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+rules:
+  - apiGroups: [netguard.io]
+    resources: [fleets]
+    resourceNames: [netguard-system.netguard]
+    verbs: [own]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [netguard-ca]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [netguard]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get]
+  # A WebSocket begins with GET, and newer API servers also require `create` for it.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get, create]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# Bind it with a ClusterRoleBinding to the users and groups that are to be viewers of NetGuard.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-viewer
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+rules:
+  - apiGroups: [netguard.io]
+    resources: [fleets]
+    resourceNames: [netguard-system.netguard]
+    verbs: [view]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [netguard-ca]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [netguard]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get]
+  # A WebSocket begins with GET, and newer API servers also require `create` for it.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get, create]
 ---
 # Source: netguard/templates/coordinator/access.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -525,6 +681,28 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: netguard-netguard-system
+subjects:
+  - kind: ServiceAccount
+    name: netguard
+    namespace: netguard-system
+---
+# Source: netguard/templates/coordinator/login.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: netguard-netguard-system-signer
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: netguard-netguard-system-signer
 subjects:
   - kind: ServiceAccount
     name: netguard
@@ -736,12 +914,12 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: responder
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
         helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: 1623580e1e56dff28f76d641eaae88e13274897d4b5d6c381994385c4062a2b7
@@ -752,10 +930,6 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
-      nodeSelector:
-        kubernetes.io/os: linux
-      tolerations:
-        - operator: Exists
       securityContext:
         # Only root can use an added capability. All others are dropped.
         runAsUser: 0
@@ -763,6 +937,10 @@ spec:
           type: RuntimeDefault
         seLinuxOptions:
           type: spc_t
+      nodeSelector:
+        kubernetes.io/os: linux
+      tolerations:
+        - operator: Exists
       initContainers:
         - name: enroll
           image: netguard.invalid/netguard:0.6.0
@@ -803,6 +981,10 @@ spec:
           command: [/usr/bin/netguard-responder]
           args: [run, --config=/etc/netguard/responder.yaml]
           env:
+            - {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: HOST_IP
               valueFrom:
                 fieldRef:
@@ -915,12 +1097,12 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: sensor
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
         helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: 0206d75af663500f8f582ee88b371b64cb38ac6e595bb6b0d3d01454ba8dfafa
@@ -931,10 +1113,6 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
-      nodeSelector:
-        kubernetes.io/os: linux
-      tolerations:
-        - operator: Exists
       securityContext:
         # Only root can use an added capability. All others are dropped.
         runAsUser: 0
@@ -942,6 +1120,10 @@ spec:
           type: RuntimeDefault
         seLinuxOptions:
           type: spc_t
+      nodeSelector:
+        kubernetes.io/os: linux
+      tolerations:
+        - operator: Exists
       initContainers:
         - name: enroll
           image: netguard.invalid/netguard:0.6.0
@@ -982,6 +1164,10 @@ spec:
           command: [/usr/bin/netguard-sensor]
           args: [run, --config=/etc/netguard/sensor.yaml]
           env:
+            - {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: HOST_IP
               valueFrom:
                 fieldRef:
@@ -1092,12 +1278,12 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: console
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
         helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: b730fc5af71d17f22aba45ab18a443de6c48975dfe2a0e3b7ce847722e9d79bd
@@ -1112,19 +1298,19 @@ spec:
         fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
+      nodeSelector:
+        kubernetes.io/os: linux
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: netguard
-                    app.kubernetes.io/instance: netguard
-                    app.kubernetes.io/component: console
-      nodeSelector:
-        kubernetes.io/os: linux
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: console
+                  app.kubernetes.io/instance: netguard
+                  app.kubernetes.io/name: netguard
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       containers:
         - name: console
           image: netguard.invalid/netguard:0.6.0
@@ -1234,15 +1420,14 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: coordinator
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
         helm.sh/chart: netguard-0.6.0
       annotations:
-        # A changed configuration restarts the coordinators one after the other.
         checksum/config: 48bb95f2fd7643d83db22a34cc4acc2bd78719ea008f190ffaaadb49231a7bec
     spec:
       serviceAccountName: netguard
@@ -1258,15 +1443,6 @@ spec:
           type: RuntimeDefault
         # With Always, every start would make the private keys readable for the group.
         fsGroupChangePolicy: OnRootMismatch
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/name: netguard
-                  app.kubernetes.io/instance: netguard
-                  app.kubernetes.io/component: coordinator
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -1278,6 +1454,15 @@ spec:
               app.kubernetes.io/component: coordinator
       nodeSelector:
         kubernetes.io/os: linux
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/component: coordinator
+                app.kubernetes.io/instance: netguard
+                app.kubernetes.io/name: netguard
+            topologyKey: kubernetes.io/hostname
       containers:
         - name: coordinator
           image: netguard.invalid/netguard:0.6.0
@@ -1285,6 +1470,10 @@ spec:
           command: [/usr/bin/netguard-coordinator]
           args: [run, --config=/etc/netguard/coordinator.yaml]
           env:
+            - {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: POD_NAME
               valueFrom:
                 fieldRef:
@@ -1606,6 +1795,14 @@ spec:
           annotations:
             summary: Decisions are only effective on {{ $value }} hosts
             description: netguard-admin responders shows on which hosts they are not effective, and why.
+  
+        - alert: NetGuardServiceUnprotected
+          expr: max by (cluster, kind) (netguard_alerts_open{kind=~"(service|log)[.].*"}) > 0
+          for: 10m
+          labels: { severity: ticket }
+          annotations:
+            summary: Attackers of a service are not blocked ({{ $labels.kind }})
+            description: netguard-admin status names the service or the log, and prints the remedy.
   
         - alert: NetGuardRulesBypassed
           expr: netguard_responder_probe{outcome="unmet"} == 1

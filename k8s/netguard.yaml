@@ -397,7 +397,7 @@ data:
       log_format: json
 ---
 # Source: netguard/templates/coordinator/access.yaml
-# In the whole cluster, coordinators only check the tokens of pods, and notice that nodes were deleted.
+# In the whole cluster, coordinators check the tokens of pods, and keep a map of addresses and names.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -415,8 +415,164 @@ rules:
     resources: [tokenreviews]
     verbs: [create]
   - apiGroups: [""]
-    resources: [nodes]
-    verbs: [list]
+    resources: [namespaces, nodes, pods, services]
+    verbs: [list, watch]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, watch]
+  # A pod that scans gets an Event.
+  - apiGroups: [events.k8s.io]
+    resources: [events]
+    verbs: [create, patch]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# For `netguard login`, coordinators read a user's request, ask for that user's role, and answer only their own requests.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-signer
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+rules:
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [get]
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests/approval, certificatesigningrequests/status]
+    verbs: [patch]
+  - apiGroups: [certificates.k8s.io]
+    resources: [signers]
+    resourceNames: [netguard.io/netguard-system.netguard]
+    verbs: [approve, sign]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# Bind it with a ClusterRoleBinding to the users and groups that are to be operators of NetGuard.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-operator
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+rules:
+  - apiGroups: [netguard.io]
+    resources: [fleets]
+    resourceNames: [netguard-system.netguard]
+    verbs: [operate]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [netguard-ca]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [netguard]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: ["netguard-0","netguard-1","netguard-2"]
+    verbs: [get]
+  # A WebSocket begins with GET, and newer API servers also require `create` for it.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    resourceNames: ["netguard-0","netguard-1","netguard-2"]
+    verbs: [get, create]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# Bind it with a ClusterRoleBinding to the users and groups that are to be owners of NetGuard.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-owner
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+rules:
+  - apiGroups: [netguard.io]
+    resources: [fleets]
+    resourceNames: [netguard-system.netguard]
+    verbs: [own]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [netguard-ca]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [netguard]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: ["netguard-0","netguard-1","netguard-2"]
+    verbs: [get]
+  # A WebSocket begins with GET, and newer API servers also require `create` for it.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    resourceNames: ["netguard-0","netguard-1","netguard-2"]
+    verbs: [get, create]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# Bind it with a ClusterRoleBinding to the users and groups that are to be viewers of NetGuard.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-viewer
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+rules:
+  - apiGroups: [netguard.io]
+    resources: [fleets]
+    resourceNames: [netguard-system.netguard]
+    verbs: [view]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [netguard-ca]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [netguard]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: ["netguard-0","netguard-1","netguard-2"]
+    verbs: [get]
+  # A WebSocket begins with GET, and newer API servers also require `create` for it.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    resourceNames: ["netguard-0","netguard-1","netguard-2"]
+    verbs: [get, create]
 ---
 # Source: netguard/templates/coordinator/access.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -435,6 +591,28 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: netguard-netguard-system
+subjects:
+  - kind: ServiceAccount
+    name: netguard
+    namespace: netguard-system
+---
+# Source: netguard/templates/coordinator/login.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: netguard-netguard-system-signer
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: netguard-netguard-system-signer
 subjects:
   - kind: ServiceAccount
     name: netguard
@@ -646,12 +824,12 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: responder
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
         helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: 1623580e1e56dff28f76d641eaae88e13274897d4b5d6c381994385c4062a2b7
@@ -662,10 +840,6 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
-      nodeSelector:
-        kubernetes.io/os: linux
-      tolerations:
-        - operator: Exists
       securityContext:
         # Only root can use an added capability. All others are dropped.
         runAsUser: 0
@@ -673,6 +847,10 @@ spec:
           type: RuntimeDefault
         seLinuxOptions:
           type: spc_t
+      nodeSelector:
+        kubernetes.io/os: linux
+      tolerations:
+        - operator: Exists
       initContainers:
         - name: enroll
           image: netguard.invalid/netguard:0.6.0
@@ -713,6 +891,10 @@ spec:
           command: [/usr/bin/netguard-responder]
           args: [run, --config=/etc/netguard/responder.yaml]
           env:
+            - {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: HOST_IP
               valueFrom:
                 fieldRef:
@@ -825,12 +1007,12 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: sensor
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
         helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: 0206d75af663500f8f582ee88b371b64cb38ac6e595bb6b0d3d01454ba8dfafa
@@ -841,10 +1023,6 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
-      nodeSelector:
-        kubernetes.io/os: linux
-      tolerations:
-        - operator: Exists
       securityContext:
         # Only root can use an added capability. All others are dropped.
         runAsUser: 0
@@ -852,6 +1030,10 @@ spec:
           type: RuntimeDefault
         seLinuxOptions:
           type: spc_t
+      nodeSelector:
+        kubernetes.io/os: linux
+      tolerations:
+        - operator: Exists
       initContainers:
         - name: enroll
           image: netguard.invalid/netguard:0.6.0
@@ -892,6 +1074,10 @@ spec:
           command: [/usr/bin/netguard-sensor]
           args: [run, --config=/etc/netguard/sensor.yaml]
           env:
+            - {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: HOST_IP
               valueFrom:
                 fieldRef:
@@ -1002,12 +1188,12 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: console
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
         helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: b730fc5af71d17f22aba45ab18a443de6c48975dfe2a0e3b7ce847722e9d79bd
@@ -1022,19 +1208,19 @@ spec:
         fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
+      nodeSelector:
+        kubernetes.io/os: linux
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: netguard
-                    app.kubernetes.io/instance: netguard
-                    app.kubernetes.io/component: console
-      nodeSelector:
-        kubernetes.io/os: linux
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: console
+                  app.kubernetes.io/instance: netguard
+                  app.kubernetes.io/name: netguard
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       containers:
         - name: console
           image: netguard.invalid/netguard:0.6.0
@@ -1144,15 +1330,14 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: coordinator
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
         helm.sh/chart: netguard-0.6.0
       annotations:
-        # A changed configuration restarts the coordinators one after the other.
         checksum/config: 48bb95f2fd7643d83db22a34cc4acc2bd78719ea008f190ffaaadb49231a7bec
     spec:
       serviceAccountName: netguard
@@ -1168,17 +1353,6 @@ spec:
           type: RuntimeDefault
         # With Always, every start would make the private keys readable for the group.
         fsGroupChangePolicy: OnRootMismatch
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: netguard
-                    app.kubernetes.io/instance: netguard
-                    app.kubernetes.io/component: coordinator
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -1190,6 +1364,17 @@ spec:
               app.kubernetes.io/component: coordinator
       nodeSelector:
         kubernetes.io/os: linux
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: coordinator
+                  app.kubernetes.io/instance: netguard
+                  app.kubernetes.io/name: netguard
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       containers:
         - name: coordinator
           image: netguard.invalid/netguard:0.6.0
@@ -1197,6 +1382,10 @@ spec:
           command: [/usr/bin/netguard-coordinator]
           args: [run, --config=/etc/netguard/coordinator.yaml]
           env:
+            - {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: POD_NAME
               valueFrom:
                 fieldRef:

@@ -476,9 +476,10 @@ data:
       networks: ["10.1.0.0/16"]
     forward_auth:
       listen: "[::]:9446"
-      trusted_proxies: ["10.42.0.0/16"]
+      trusted_proxies: ["127.0.0.0/8","::1","10.43.0.7"]
+      queries_from: ["10.42.0.0/16"]
       challenge: "on"
-      tls: {certificate: /etc/netguard/tls/tls.crt, key: /etc/netguard/tls/tls.key}
+      tls: {certificate: /var/lib/netguard/responder/identity/cert.pem, key: /var/lib/netguard/responder/identity/key.pem}
     telemetry:
       log: "info,netguard_coordinator=debug"
       log_format: text
@@ -583,6 +584,8 @@ data:
       published: netguard-ca
       publish_in: [security-agents]
       server: netguard.netguard-system.svc:7443
+      external: "join.example.org:443"
+      forward_auth: netguard-forward-auth.security-agents.svc:9446
       accounts:
         netguard-system/netguard: coordinator
         netguard-system/netguard-settings: admin:owner
@@ -605,6 +608,7 @@ data:
       log_format: text
       otlp_endpoint: "http://otel-collector.observability.svc:4317"
       sample: 0.01
+      trace_url: "https://jaeger.example.org/trace/{trace_id}"
     events:
       syslog: udp://syslog.example:514
     sign_in:
@@ -616,6 +620,24 @@ data:
         roles:
           netguard-owners: owner
     store: redb
+---
+# Source: netguard/templates/coordinator/settings.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: netguard-fleet
+  namespace: netguard-system
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: settings
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+    team: platform
+data:
+  fleet.yaml: "policy:\n  groups:\n    web:\n      application: true\n      labels:\n        role: web\n  mode: enforce\n  trusted:\n    fronts:\n    - 10.0.8.0/24"
 ---
 # Source: netguard/templates/decoy/decoy.yaml
 apiVersion: v1
@@ -641,6 +663,15 @@ data:
       spare_ports: [2323]
       keep_files: on
     telemetry: {"log":"info,netguard_coordinator=debug","log_format":"text","sample":0.01}
+---
+# Source: netguard/templates/extra-objects.yaml
+apiVersion: v1
+data:
+  README: The authorities of our company.
+kind: ConfigMap
+metadata:
+  name: 'netguard-authorities'
+  namespace: 'netguard-system'
 ---
 # Source: netguard/templates/monitoring/files.yaml
 apiVersion: v1
@@ -871,6 +902,14 @@ data:
               summary: Decisions are only effective on {{ $value }} hosts
               description: netguard-admin responders shows on which hosts they are not effective, and why.
   
+          - alert: NetGuardServiceUnprotected
+            expr: max by (cluster, kind) (netguard_alerts_open{kind=~"(service|log)[.].*"}) > 0
+            for: 10m
+            labels: { severity: ticket }
+            annotations:
+              summary: Attackers of a service are not blocked ({{ $labels.kind }})
+              description: netguard-admin status names the service or the log, and prints the remedy.
+  
           - alert: NetGuardRulesBypassed
             expr: netguard_responder_probe{outcome="unmet"} == 1
             for: 2m
@@ -1002,7 +1041,7 @@ data:
       sample: 0.01
 ---
 # Source: netguard/templates/coordinator/access.yaml
-# In the whole cluster, coordinators only check the tokens of pods, and notice that nodes were deleted.
+# In the whole cluster, coordinators check the tokens of pods, and keep a map of addresses and names.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -1021,8 +1060,168 @@ rules:
     resources: [tokenreviews]
     verbs: [create]
   - apiGroups: [""]
-    resources: [nodes]
-    verbs: [list]
+    resources: [namespaces, nodes, pods, services]
+    verbs: [list, watch]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, watch]
+  # A pod that scans gets an Event.
+  - apiGroups: [events.k8s.io]
+    resources: [events]
+    verbs: [create, patch]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# For `netguard login`, coordinators read a user's request, ask for that user's role, and answer only their own requests.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-signer
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+    team: platform
+rules:
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [get]
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests/approval, certificatesigningrequests/status]
+    verbs: [patch]
+  - apiGroups: [certificates.k8s.io]
+    resources: [signers]
+    resourceNames: [netguard.io/netguard-system.netguard]
+    verbs: [approve, sign]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# Bind it with a ClusterRoleBinding to the users and groups that are to be operators of NetGuard.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-operator
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+    team: platform
+rules:
+  - apiGroups: [netguard.io]
+    resources: [fleets]
+    resourceNames: [netguard-system.netguard]
+    verbs: [operate]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [netguard-ca]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [netguard]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get]
+  # A WebSocket begins with GET, and newer API servers also require `create` for it.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get, create]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# Bind it with a ClusterRoleBinding to the users and groups that are to be owners of NetGuard.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-owner
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+    team: platform
+rules:
+  - apiGroups: [netguard.io]
+    resources: [fleets]
+    resourceNames: [netguard-system.netguard]
+    verbs: [own]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [netguard-ca]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [netguard]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get]
+  # A WebSocket begins with GET, and newer API servers also require `create` for it.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get, create]
+---
+# Source: netguard/templates/coordinator/login.yaml
+# Bind it with a ClusterRoleBinding to the users and groups that are to be viewers of NetGuard.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: netguard-netguard-system-viewer
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+    team: platform
+rules:
+  - apiGroups: [netguard.io]
+    resources: [fleets]
+    resourceNames: [netguard-system.netguard]
+    verbs: [view]
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [netguard-ca]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [netguard]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get]
+  # A WebSocket begins with GET, and newer API servers also require `create` for it.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    resourceNames: ["netguard-0","netguard-1","netguard-2","netguard-3","netguard-4"]
+    verbs: [get, create]
 ---
 # Source: netguard/templates/coordinator/access.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1042,6 +1241,29 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: netguard-netguard-system
+subjects:
+  - kind: ServiceAccount
+    name: netguard
+    namespace: netguard-system
+---
+# Source: netguard/templates/coordinator/login.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: netguard-netguard-system-signer
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+    team: platform
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: netguard-netguard-system-signer
 subjects:
   - kind: ServiceAccount
     name: netguard
@@ -1176,6 +1398,11 @@ spec:
   ports:
     - name: https
       port: 9446
+    # The same listener. Istio speaks HTTP/2 only to a port that declares it.
+    - name: grpc
+      appProtocol: grpc
+      port: 50051
+      targetPort: 9446
 ---
 # Source: netguard/templates/console/network.yaml
 apiVersion: v1
@@ -1202,6 +1429,39 @@ spec:
     - name: https
       port: 7445
       targetPort: console
+---
+# Source: netguard/templates/coordinator/external.yaml
+# A Service of its own, so that the port for bouncers stays inside the cluster.
+apiVersion: v1
+kind: Service
+metadata:
+  name: netguard-external
+  namespace: netguard-system
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.6.0
+    team: platform
+  annotations:
+    networking.gke.io/load-balancer-type: Internal
+spec:
+  type: LoadBalancer
+  externalTrafficPolicy: Cluster
+  loadBalancerSourceRanges: ["198.51.100.0/24"]
+  ipFamilyPolicy: PreferDualStack
+  selector:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: coordinator
+  ports:
+    - name: agents
+      port: 443
+      targetPort: agents
+      nodePort: 30743
 ---
 # Source: netguard/templates/coordinator/services.yaml
 apiVersion: v1
@@ -1336,17 +1596,19 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: responder
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
+        cost-center: security
         helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
-        checksum/config: 9b4a4d04a7cb89722e5b6fb96e7d2a56cd0900f8f5e1b06e5f8484070663f1df
+        checksum/config: 2e9b4a7e1fc537cd43180830f8eeb67c3d1bb45bfc733c94de461da3cbd811ac
         example.com/owner: platform
+        example.com/role: responder
     spec:
       serviceAccountName: netguard-responder
       automountServiceAccountToken: false
@@ -1356,10 +1618,6 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
-      nodeSelector:
-        kubernetes.io/os: linux
-      tolerations:
-        - operator: Exists
       securityContext:
         # Only root can use an added capability. All others are dropped.
         runAsUser: 0
@@ -1367,6 +1625,19 @@ spec:
           type: RuntimeDefault
         seLinuxOptions:
           type: spc_t
+      nodeSelector:
+        kubernetes.io/os: linux
+      tolerations:
+        - operator: Exists
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: eks.amazonaws.com/compute-type
+                operator: NotIn
+                values:
+                - fargate
       initContainers:
         - name: enroll
           image: registry.example:5000/security/netguard@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
@@ -1407,12 +1678,18 @@ spec:
           command: [/usr/bin/netguard-responder]
           args: [run, --config=/etc/netguard/responder.yaml]
           env:
+            - {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: HOST_IP
               valueFrom:
                 fieldRef:
                   fieldPath: status.hostIP
             - name: NETGUARD_RESPONDER_METRICS
               value: "$(HOST_IP):9445"
+            - name: TZ
+              value: Europe/Berlin
           ports:
             - name: metrics
               containerPort: 9445
@@ -1459,13 +1736,10 @@ spec:
             - name: cgroup
               mountPath: /host/cgroup
               readOnly: true
-            - name: tls
-              mountPath: /etc/netguard/tls
+            - mountPath: /etc/company
+              name: company
               readOnly: true
       volumes:
-        - name: tls
-          secret:
-            secretName: "forward-auth"
         - name: data
           hostPath:
             path: /var/lib/netguard/responder
@@ -1498,6 +1772,10 @@ spec:
         - name: cluster
           configMap:
             name: netguard-ca
+        - configMap:
+            name: netguard-authorities
+            optional: true
+          name: company
 ---
 # Source: netguard/templates/agents/sensor.yaml
 apiVersion: apps/v1
@@ -1526,17 +1804,19 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: sensor
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
+        cost-center: security
         helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
         checksum/config: 12bd6fc02b970facac4c9f4616f8f7a49ca6badeb8e99876ab6ee02169a6359b
         example.com/owner: platform
+        example.com/role: sensor
     spec:
       serviceAccountName: netguard-sensor
       automountServiceAccountToken: false
@@ -1546,10 +1826,6 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
-      nodeSelector:
-        kubernetes.io/os: linux
-      tolerations:
-        - operator: Exists
       securityContext:
         # Only root can use an added capability. All others are dropped.
         runAsUser: 0
@@ -1557,6 +1833,19 @@ spec:
           type: RuntimeDefault
         seLinuxOptions:
           type: spc_t
+      nodeSelector:
+        kubernetes.io/os: linux
+      tolerations:
+        - operator: Exists
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: eks.amazonaws.com/compute-type
+                operator: NotIn
+                values:
+                - fargate
       initContainers:
         - name: enroll
           image: registry.example:5000/security/netguard@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
@@ -1597,12 +1886,18 @@ spec:
           command: [/usr/bin/netguard-sensor]
           args: [run, --config=/etc/netguard/sensor.yaml]
           env:
+            - {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: HOST_IP
               valueFrom:
                 fieldRef:
                   fieldPath: status.hostIP
             - name: NETGUARD_SENSOR_METRICS
               value: "$(HOST_IP):9444"
+            - name: TZ
+              value: Europe/Berlin
           ports:
             - name: metrics
               containerPort: 9444
@@ -1647,6 +1942,9 @@ spec:
             - name: pod-networks
               mountPath: "/var/lib/cni/results"
               readOnly: true
+            - mountPath: /etc/company
+              name: company
+              readOnly: true
       volumes:
         - name: pod-logs
           hostPath:
@@ -1682,6 +1980,10 @@ spec:
         - name: cluster
           configMap:
             name: netguard-ca
+        - configMap:
+            name: netguard-authorities
+            optional: true
+          name: company
 ---
 # Source: netguard/templates/console/console.yaml
 apiVersion: apps/v1
@@ -1708,12 +2010,13 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: console
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
+        cost-center: security
         helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
@@ -1732,22 +2035,30 @@ spec:
         fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: netguard
-                    app.kubernetes.io/instance: netguard
-                    app.kubernetes.io/component: console
       nodeSelector:
         kubernetes.io/os: linux
       tolerations:
         - effect: NoSchedule
           key: node-role.kubernetes.io/control-plane
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: eks.amazonaws.com/compute-type
+                operator: NotIn
+                values:
+                - fargate
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: console
+                  app.kubernetes.io/instance: netguard
+                  app.kubernetes.io/name: netguard
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       containers:
         - name: console
           image: registry.example:5000/security/netguard@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
@@ -1759,6 +2070,9 @@ spec:
             - --config=/etc/netguard/console.yaml
             - --service-account-token=/var/run/secrets/netguard/token
             - --ca=/etc/netguard/cluster/ca.pem
+          env:
+            - name: TZ
+              value: Europe/Berlin
           ports:
             - name: console
               containerPort: 7445
@@ -1811,6 +2125,9 @@ spec:
             - name: secrets
               mountPath: /etc/netguard/secrets
               readOnly: true
+            - mountPath: /etc/company
+              name: company
+              readOnly: true
       volumes:
         # The key is deleted with the pod. The next pod enrols again.
         - name: data
@@ -1838,6 +2155,10 @@ spec:
         - name: cluster
           configMap:
             name: netguard-ca
+        - configMap:
+            name: netguard-authorities
+            optional: true
+          name: company
 ---
 # Source: netguard/templates/coordinator/statefulset.yaml
 apiVersion: apps/v1
@@ -1872,17 +2193,17 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: coordinator
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
+        cost-center: security
         helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
-        # A changed configuration restarts the coordinators one after the other.
-        checksum/config: 0e9ffe06113e672c240e37a87e5cc23688d498a33efcd7598a495c50b0e58b70
+        checksum/config: fc4ed37d08e8d01db674c5c456f1cc1dd6ebe3bbc5764aa48a882d1fab32768e
         example.com/owner: platform
     spec:
       serviceAccountName: netguard
@@ -1900,15 +2221,6 @@ spec:
           type: RuntimeDefault
         # With Always, every start would make the private keys readable for the group.
         fsGroupChangePolicy: OnRootMismatch
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/name: netguard
-                  app.kubernetes.io/instance: netguard
-                  app.kubernetes.io/component: coordinator
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -1924,6 +2236,23 @@ spec:
       tolerations:
         - effect: NoSchedule
           key: node-role.kubernetes.io/control-plane
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: eks.amazonaws.com/compute-type
+                operator: NotIn
+                values:
+                - fargate
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/component: coordinator
+                app.kubernetes.io/instance: netguard
+                app.kubernetes.io/name: netguard
+            topologyKey: kubernetes.io/hostname
       containers:
         - name: coordinator
           image: registry.example:5000/security/netguard@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
@@ -1931,6 +2260,10 @@ spec:
           command: [/usr/bin/netguard-coordinator]
           args: [run, --config=/etc/netguard/coordinator.yaml]
           env:
+            - {name: NETGUARD_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NETGUARD_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NETGUARD_POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: NETGUARD_NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: POD_NAME
               valueFrom:
                 fieldRef:
@@ -1942,6 +2275,8 @@ spec:
             # This is for `kubectl exec … netguard-admin`.
             - name: NETGUARD_IDENTITY
               value: /var/lib/netguard/coordinator/owner
+            - name: TZ
+              value: Europe/Berlin
           ports:
             - name: agents
               containerPort: 7443
@@ -2008,6 +2343,9 @@ spec:
             - name: geoip
               mountPath: /var/lib/geoip
               readOnly: true
+            - mountPath: /etc/company
+              name: company
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -2036,6 +2374,10 @@ spec:
           persistentVolumeClaim:
             claimName: geoip
             readOnly: true
+        - configMap:
+            name: netguard-authorities
+            optional: true
+          name: company
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -2073,16 +2415,18 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: decoy
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
+        cost-center: security
         helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
         checksum/config: b40a734a5194349ce7b4aaa17eee86f14a4a8c9bcde0ddc45856ea95720be3b5
+        example.com/role: decoy
     spec:
       serviceAccountName: netguard-decoy
       automountServiceAccountToken: false
@@ -2103,6 +2447,15 @@ spec:
             value: "0"
       nodeSelector:
         kubernetes.io/os: linux
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: eks.amazonaws.com/compute-type
+                operator: NotIn
+                values:
+                - fargate
       containers:
         - name: decoy
           image: registry.example:5000/security/netguard@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
@@ -2117,6 +2470,8 @@ spec:
           env:
             - name: NETGUARD_DECOY_METRICS
               value: "[::]:9447"
+            - name: TZ
+              value: Europe/Berlin
           ports:
             - name: tcp-2323
               containerPort: 2323
@@ -2176,6 +2531,9 @@ spec:
             - name: cluster
               mountPath: /etc/netguard/cluster
               readOnly: true
+            - mountPath: /etc/company
+              name: company
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -2190,6 +2548,10 @@ spec:
         - name: cluster
           configMap:
             name: netguard-ca
+        - configMap:
+            name: netguard-authorities
+            optional: true
+          name: company
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -2227,12 +2589,13 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: netguard
-        app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: relay
-        app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/instance: netguard
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: 0.6.0
+        cost-center: security
         helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
@@ -2251,22 +2614,30 @@ spec:
         fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: netguard
-                    app.kubernetes.io/instance: netguard
-                    app.kubernetes.io/component: relay
       nodeSelector:
         kubernetes.io/os: linux
       tolerations:
         - effect: NoSchedule
           key: node-role.kubernetes.io/control-plane
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: eks.amazonaws.com/compute-type
+                operator: NotIn
+                values:
+                - fargate
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: relay
+                  app.kubernetes.io/instance: netguard
+                  app.kubernetes.io/name: netguard
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       containers:
         - name: relay
           image: registry.example:5000/security/netguard@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
@@ -2281,6 +2652,8 @@ spec:
           env:
             - name: NETGUARD_RELAY_METRICS
               value: "[::]:9449"
+            - name: TZ
+              value: Europe/Berlin
           ports:
             - name: metrics
               containerPort: 9449
@@ -2326,6 +2699,9 @@ spec:
             - name: secrets
               mountPath: /etc/netguard/secrets
               readOnly: true
+            - mountPath: /etc/company
+              name: company
+              readOnly: true
       volumes:
         # The key is deleted with the pod. The next pod enrols again.
         - name: data
@@ -2351,6 +2727,10 @@ spec:
         - name: cluster
           configMap:
             name: netguard-ca
+        - configMap:
+            name: netguard-authorities
+            optional: true
+          name: company
 ---
 # Source: netguard/templates/console/network.yaml
 apiVersion: networking.k8s.io/v1
@@ -2724,6 +3104,14 @@ spec:
             summary: Decisions are only effective on {{ $value }} hosts
             description: netguard-admin responders shows on which hosts they are not effective, and why.
   
+        - alert: NetGuardServiceUnprotected
+          expr: max by (cluster, kind) (netguard_alerts_open{kind=~"(service|log)[.].*"}) > 0
+          for: 10m
+          labels: { severity: ticket }
+          annotations:
+            summary: Attackers of a service are not blocked ({{ $labels.kind }})
+            description: netguard-admin status names the service or the log, and prints the remedy.
+  
         - alert: NetGuardRulesBypassed
           expr: netguard_responder_probe{outcome="unmet"} == 1
           for: 2m
@@ -2901,7 +3289,7 @@ spec:
           image: registry.example:5000/security/netguard@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
           imagePullPolicy: Always
           command: [/usr/bin/netguard-admin]
-          args: ["policy","apply","--mode=enforce"]
+          args: ["config","apply","/fleet/fleet.yaml"]
           env:
             - name: NETGUARD_SERVER
               value: netguard.netguard-system.svc:7443
@@ -2921,7 +3309,13 @@ spec:
           volumeMounts:
             - name: admin
               mountPath: /var/lib/netguard/admin
+            - name: fleet
+              mountPath: /fleet
+              readOnly: true
       volumes:
+        - name: fleet
+          projected:
+            sources: [{"configMap":{"name":"netguard-fleet"}}]
         - name: admin
           emptyDir:
             medium: Memory
