@@ -3,6 +3,12 @@
 source scripts/kube-test/site.sh
 
 eventually "status has no unexpected problem" has_no_problem
+accept=netguard.io/accept-unprotected
+quietly kubectl annotate service hides-clients -n shop $accept=true
+eventually "and none once that Service is accepted" admin status --check
+run_documented $page "helm test"
+say "the chart's test passes"
+quietly kubectl annotate service hides-clients -n shop $accept-
 quietly admin doctor
 check "doctor in a coordinator's pod finds no fault, and checks no firewall" not grep -E "FAULT|firewall|cap-add|apt-get" "$work/last-command.log"
 

@@ -18,5 +18,5 @@ check "a new cluster simulates" has_mode simulate
 run_documented $page "kubectl exec -n $system netguard-0 -- netguard status"
 quietly admin enforce
 check "enforce sets the mode" has_mode enforce
-run_documented $page "helm test"
-say "the chart's test passes"
+check "the chart's test fails while Traefik is unprotected" not helm test netguard --namespace $system
+check "its log says why" prints "Traefik writes no access log" kubectl logs -n $system netguard-test

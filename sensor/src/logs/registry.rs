@@ -25,6 +25,9 @@ use std::{
 /// How long an unlisted proxy is reported after the last request through it. By then the web server may have been
 /// configured to log its clients.
 const PROXY_SHOWN_FOR: Duration = Duration::from_secs(86_400);
+/// The same for an inside address in the log of a pod. It may be that of an ingress controller, whose former pods the
+/// coordinators know for 15 minutes.
+const POD_PROXY_SHOWN_FOR: Duration = Duration::from_secs(600);
 /// Most programs that are remembered for a log. A host has fewer, unless a user invents some.
 const MAX_PROGRAMS: usize = 256;
 
@@ -391,6 +394,14 @@ impl Log {
     pub(super) fn describe(&self) -> Option<LogReport> {
         let state = self.lock();
         let notice = state.notice.clone().filter(|(.., at)| at.elapsed() < PROXY_SHOWN_FOR);
+        let is_recent = |(proxy, at): &(HiddenClients, Instant)| match proxy {
+            HiddenClients::Behind(address)
+                if self.is_of_pod() && !netguard_core::net::is_public(*address) =>
+            {
+                at.elapsed() < POD_PROXY_SHOWN_FOR
+            }
+            _ => at.elapsed() < PROXY_SHOWN_FOR,
+        };
         let annotate = |Container { workload, .. }: &Container| {
             format!("give {workload} the annotation or label `{FORMAT_KEY}`, or `{PROGRAM_KEY}: none`")
         };
@@ -405,7 +416,7 @@ impl Log {
             fault: state.fault.clone(),
             not_understood: state.understanding.problem(),
             unused_rows: state.rows.problem().map(|_| state.rows_cause.clone()),
-            proxy: state.proxy.filter(|(_, at)| at.elapsed() < PROXY_SHOWN_FOR).map(|(proxy, _)| proxy),
+            proxy: state.proxy.filter(is_recent).map(|(proxy, _)| proxy),
         })
     }
 

@@ -64,7 +64,7 @@ impl<'a> Reports<'a> {
 
     fn is_of_cluster(&self, address: IpAddr) -> bool {
         self.map.node_within(Prefix::host(address)).is_some()
-            || self.map.pod_at(address, self.now).is_some()
+            || self.map.is_of_recent_pod(address)
             || self.map.nodes().flat_map(|node| &node.pod_networks).any(|network| network.contains(address))
     }
 

@@ -144,7 +144,10 @@ impl Facts<'_> {
             listed(&inside)
         );
         let (how, patches) = self.naming_clients();
-        let remedy = format!("if it is none, add it to the policy's `block_inside`. If it is yours, {how}");
+        let remedy = format!(
+            "if {} is your load balancer, {how}. Otherwise add it to the policy's `block_inside`",
+            listed(&inside)
+        );
         Some(Finding::new(BALANCER, why, remedy, patches))
     }
 

@@ -79,6 +79,13 @@ impl Site {
         let (addresses, pod_networks) = (vec![[10, 0, 0, 11].into()], vec!["10.244.1.0/24".parse().unwrap()]);
         map.add_node(Node { name: "node-1".into(), addresses, pod_networks });
         map.add_pod(self.pod.clone(), Timestamp::default());
+        let former = Pod {
+            name: ObjectName::new("edge", "former"),
+            addresses: vec![[10, 9, 0, 9].into()],
+            ..Pod::default()
+        };
+        map.add_pod(former.clone(), Timestamp::default());
+        map.remove_pod(&former.name, Timestamp::from_secs(900));
         let endpoints = vec![Endpoint { address: [10, 244, 1, 7].into(), pod: Some("traefik-1".into()) }];
         map.add_service(
             self.service.clone(),
@@ -195,8 +202,11 @@ fn behind_a_balancer_it_is_protected_once_the_log_names_clients_and_the_proxy_en
 fn nodes_and_pods_are_no_balancers() {
     let mut site = Site::with_clients();
     site.add_check("10.0.0.11", false);
-    site.log.unlisted_proxy = "10.244.1.9".into();
-    site.expect(Protection::Protected, &[]);
+    // The second address is that of a deleted pod, in a network that no node announces.
+    for pod in ["10.244.1.9", "10.9.0.9"] {
+        site.log.unlisted_proxy = pod.into();
+        site.expect(Protection::Protected, &[]);
+    }
 }
 
 #[test]

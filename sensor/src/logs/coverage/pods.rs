@@ -66,8 +66,13 @@ impl PodCheck<'_> {
             history.update(round, |served| mention(&sources, served));
         }
         let is_recent = |at: Option<Timestamp>| at.is_some_and(|at| self.now.since(at) < RETENTION);
-        let proxy =
-            unlisted_proxy_of_pod(&report).filter(|proxy| !self.witness.proxies().is_declared(*proxy));
+        // A pod of this node, or one behind an overlay, does not connect through a watched interface.
+        let is_from_outside = |proxy| {
+            pod.addresses.is_empty()
+                || self.witness.containers.port_of(pod, Peer::Client(proxy), self.now).is_some()
+        };
+        let proxy = unlisted_proxy_of_pod(&report)
+            .filter(|proxy| !self.witness.proxies().is_declared(*proxy) && is_from_outside(*proxy));
         Some(PodLog {
             pod: pod.pod.to_string(),
             workload: pod.workload.to_string(),

@@ -7,7 +7,6 @@ use crate::logs::{
 use netguard_core::{
     logs::{KnownLine, LoggedRequest, LoginMethod},
     net::canonical,
-    time::Timestamp,
 };
 use netguard_detect::web::named_client;
 use std::net::IpAddr;
@@ -30,7 +29,7 @@ impl LineJudge {
             Some(KnownLine::Request(request)) => {
                 (sources.request_at, sources.forgeable) = (Some(at), forgeable);
                 if forgeable.is_none() && !request.agent.starts_with(KUBELET) {
-                    self.note_request_source(sources, (pod, log), request, at);
+                    self.note_request_source(sources, (pod, log), request, line);
                 }
             }
             // An error log has no requests.
@@ -38,7 +37,7 @@ impl LineJudge {
                 if login.method != LoginMethod::Http =>
             {
                 sources.request_at = Some(at);
-                self.note_direct_source(sources, pod, canonical(login.source), at);
+                self.note_direct_source(sources, pod, canonical(login.source), line);
             }
             _ => sources.message_at = Some(at),
         }
@@ -49,13 +48,14 @@ impl LineJudge {
         sources: &mut PodSources,
         (pod, log): (&Container, &Log),
         request: &LoggedRequest<'_>,
-        at: Timestamp,
+        line: &Line,
     ) {
+        let at = line.read_at;
         match self.proxies.client_of(request) {
             Client::Behind(_) => sources.proxied_at = Some(at),
             Client::Hidden => sources.proxy_at = Some(at),
             Client::Direct(source) => {
-                self.note_direct_source(sources, pod, source, at);
+                self.note_direct_source(sources, pod, source, line);
                 // An ingress controller has the same request in its own log.
                 let is_balancer = self.is_internal(pod, source)
                     && !source.is_loopback()
@@ -68,7 +68,8 @@ impl LineJudge {
         }
     }
 
-    fn note_direct_source(&self, sources: &mut PodSources, pod: &Container, source: IpAddr, at: Timestamp) {
+    fn note_direct_source(&self, sources: &mut PodSources, pod: &Container, source: IpAddr, line: &Line) {
+        let at = line.read_at;
         let is_internal = self.is_internal(pod, source);
         if is_internal {
             sources.inside_at = Some(at);
@@ -84,7 +85,8 @@ impl LineJudge {
             self.has_served(pod, Peer::AnyListedProxy)
                 || pod.is_trusted && self.proxies.is_replaced(source, at)
         };
-        if !is_internal && is_replaced() {
+        // No connection was seen for a line from before the start, even if its client came directly.
+        if !is_internal && self.witness.containers.was_open(line.at) && is_replaced() {
             sources.proxied_at = Some(at);
         }
     }

@@ -70,7 +70,7 @@ impl Node {
                 std::fs::write(format!("/proc/sys/net/{family}/conf/all/forwarding"), "1").unwrap();
             }
             run(&["nft", SERVICES]);
-            clients.open(Timestamp::default()).unwrap();
+            clients.open(Timestamp::from_secs(1)).unwrap();
             clients.set_watched(&["eth0".to_owned()]);
         });
         Some(Self { scene, outside, _listeners: listeners, _network: network })
@@ -159,6 +159,22 @@ fn a_balancer_is_not_blocked_and_is_left_to_the_coordinators() {
     node.print_attacks(pod(1), BALANCER, "-");
     assert_eq!((node.scene.records(), node.remedies()), (vec![], String::new()));
     assert_eq!(unlisted_proxy_of_pod(&node.scene.logs.reports()[0]), BALANCER.parse().ok());
+}
+
+#[test]
+fn a_line_from_before_the_start_does_not_show_that_a_proxy_names_clients() {
+    let Some(mut node) = Node::new() else { return };
+    let log = node.log(pod(1));
+    node.connect(LISTED_PROXY, 1);
+
+    node.scene.judge_at(
+        &log,
+        &Author::Service,
+        &requests("203.0.113.99", "page=2", "-"),
+        Timestamp::default(),
+    );
+
+    assert_eq!(log.pod_sources().proxied_at, None);
 }
 
 #[test]
