@@ -85,6 +85,7 @@ fn facts(explained: &ExplainedDecision) -> Vec<Line> {
     vec![
         ("reason", decision.reason.clone()),
         ("because", if is_explained { explained.because.clone() } else { String::new() }),
+        ("closes", decision.closed_endpoints.join(", ")),
         ("seen by", decision.sensors.join(", ")),
         ("firewalls", hosts(explained)),
         (

@@ -48,14 +48,13 @@ check "without the label, the pod has no decision" has_no_decision "$scanner"
 check "and reaches its neighbour" reaches scans-neighbour target-2
 
 run_documented reference/kubernetes.md "kubectl label namespace shop"
-attackers+=("$scanner")
+# A sensor reports a pod once a minute, so the last reports of the other scans may still come.
+for pod in "${scanners[@]}"; do attackers+=("$(address_of_pod "$pod")"); done
 scan scans-neighbour "$(address_of_pod target-2)" 40
 eventually "with the label, its next scan leads to a block" effective_block "$scanner"
 eventually "which an Event reports" has_event scans-neighbour NetworkScanBlocked
-for target in target-1 target-2; do
-    check "it no longer reaches $target" not reaches scans-neighbour $target
-    check "as other pods do" reaches scans-pod $target
-done
+for target in target-1 target-2; do check "it no longer reaches $target" not reaches scans-neighbour $target; done
+check "other pods still reach each other" reaches target-1 target-2
 is_node_judged() { [ $SECONDS -ge $judged_at ]; }
 eventually "the sensor of node-2 has judged its own traffic" is_node_judged
 check "there is no further alert" are_only_pods_accused
