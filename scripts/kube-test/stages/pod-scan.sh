@@ -67,5 +67,5 @@ remove_pods
 
 quietly nsenter --net=/run/netns/node-2 nmap -sT -r -Pn -n --max-retries 0 -p 3001-3040 "$(address_of_node 1)"
 eventually "a scan by node-2 itself opens an alert about it" query "$of_scans | any(.kind == \"member_attack\")" alerts
-for alert in $(query "$of_scans | .[].id" alerts); do quietly admin alerts resolve "$alert"; done
+for alert in $(query "$of_scans | .[].id" alerts); do quietly admin alerts resolve "$alert" --as real; done
 check_nobody_is_harmed
