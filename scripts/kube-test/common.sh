@@ -8,6 +8,8 @@ export here=$PWD/scripts/kube-test tools=$PWD/target/tools work=$PWD/target/kube
 export PATH=$tools/kube/bin:$tools/kube/usr/bin:$tools:$PATH:/usr/sbin:/sbin
 # Helm and kubectl write their caches below HOME.
 export HOME=$work KUBECONFIG=$work/kubeconfig no_proxy='*' NO_PROXY='*'
+# The stage `rollback` returns to the first of more than ten revisions.
+export HELM_MAX_HISTORY=0
 export started=${started:-$EPOCHSECONDS}
 # The router also runs the control plane, DNS, Jaeger and the webhook.
 export router=192.0.2.1

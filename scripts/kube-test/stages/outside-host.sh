@@ -34,7 +34,7 @@ check "the cluster has sent it the names of its pods" grep -F .svc: "$data/ident
 stop_sensor
 start_sensor
 quietly kubectl rollout restart -n $system statefulset/netguard
-wait_for_fleet
+quietly kubectl rollout status -n $system statefulset/netguard --timeout 10m
 eventually "it is connected after all coordinators have restarted" has_sensor true
 
 stop_sensor
