@@ -103,12 +103,10 @@ impl Installation<'_> {
     /// Returns an object with the parameters of the Gateway, and the patch that makes the Gateway use it.
     pub(super) fn parameters(&self, group: &str, kind: &str, json: Value) -> Vec<Patch> {
         let reference = json!({"group": group, "kind": kind, "name": self.object_name()});
-        vec![self.object(kind, json), self.infrastructure(json!({"parametersRef": reference}))]
-    }
-
-    pub(super) fn infrastructure(&self, json: Value) -> Patch {
         let target = format!("Merge patch for the Gateway {}", self.gateway);
-        Patch { target, json: json!({"spec": {"infrastructure": json}}) }
+        let gateway =
+            Patch { target, json: json!({"spec": {"infrastructure": {"parametersRef": reference}}}) };
+        vec![self.object(kind, json), gateway]
     }
 
     fn object_name(&self) -> String {

@@ -27,12 +27,11 @@ pub(super) static CONTROLLERS: [Controller; 11] = [
     // Istio creates these for the Gateway API, without a chart.
     Controller {
         marks: &[Label("gateway.istio.io/managed", "gateway-controller")],
-        local_traffic: |it| {
-            let data = json!({"service": "spec: {externalTrafficPolicy: Local}"});
-            it.parameters("", "ConfigMap", json!({"apiVersion": "v1", "data": data}))
-        },
+        local_traffic: |it| istio_overlays(it, json!({})),
+        // With annotations under `infrastructure`, the Service would lose those of the Gateway, which set up its balancer.
         proxy_protocol: |it| {
-            vec![it.infrastructure(json!({"annotations": istio_proxy_protocol()})), istio_log()]
+            let pods = json!({"spec": {"template": {"metadata": {"annotations": istio_proxy_protocol()}}}});
+            [istio_overlays(it, json!({"deployment": pods.to_string()})), vec![istio_log()]].concat()
         },
         ..ISTIO
     },
@@ -204,6 +203,12 @@ fn envoy_proxy(installation: &Installation<'_>) -> Vec<Patch> {
     });
     let object = json!({"apiVersion": "gateway.envoyproxy.io/v1alpha1", "spec": spec});
     installation.parameters("gateway.envoyproxy.io", "EnvoyProxy", object)
+}
+
+/// A Gateway has only one such ConfigMap, so it always has the traffic policy beside the given overlays.
+fn istio_overlays(installation: &Installation<'_>, mut overlays: Value) -> Vec<Patch> {
+    overlays["service"] = json!("spec: {externalTrafficPolicy: Local}");
+    installation.parameters("", "ConfigMap", json!({"apiVersion": "v1", "data": overlays}))
 }
 
 fn istio_log() -> Patch {

@@ -68,6 +68,21 @@ fn no_values_let_a_stranger_name_the_client_of_a_line() {
 }
 
 #[test]
+fn a_gateway_of_istio_keeps_its_annotations_and_its_traffic_policy_with_the_proxy_protocol() {
+    let istio = &all_controllers()[3];
+    let (patches, earlier) = (istio.proxy_protocol(&[[10, 0, 8, 2].into()]), istio.local_traffic());
+
+    let overlays = &patches[0].json["data"];
+    let deployment: Value = serde_json::from_str(overlays["deployment"].as_str().unwrap()).unwrap();
+    let annotations = json!({"proxy.istio.io/config": "gatewayTopology: {proxyProtocol: {}}"});
+    assert_eq!(deployment, json!({"spec": {"template": {"metadata": {"annotations": annotations}}}}));
+    assert_eq!(earlier[0].json["data"], json!({"service": overlays["service"]}));
+
+    let reference = json!({"group": "", "kind": "ConfigMap", "name": "public-netguard"});
+    assert_eq!(patches[1].json, json!({"spec": {"infrastructure": {"parametersRef": reference}}}));
+}
+
+#[test]
 fn patches_for_one_target_become_one() {
     let haproxy = &all_controllers()[6];
     let joined = Patch::joined([haproxy.access_log(), haproxy.local_traffic()].concat());
