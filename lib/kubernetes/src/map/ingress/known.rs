@@ -182,11 +182,14 @@ fn envoy_fields() -> Value {
         "start_time": "%START_TIME%",
         "method": "%REQ(:METHOD)%",
         "path": "%REQ(X-ENVOY-ORIGINAL-PATH?:PATH)%",
+        "protocol": "%PROTOCOL%",
         "response_code": "%RESPONSE_CODE%",
+        "bytes_sent": "%BYTES_SENT%",
         "authority": "%REQ(:AUTHORITY)%",
         "user_agent": "%REQ(USER-AGENT)%",
         "x_forwarded_for": "%REQ(X-FORWARDED-FOR)%",
         "downstream_direct_remote_address": "%DOWNSTREAM_DIRECT_REMOTE_ADDRESS%",
+        "upstream_host": "%UPSTREAM_HOST%",
         "upstream_cluster": "%UPSTREAM_CLUSTER%",
     })
 }

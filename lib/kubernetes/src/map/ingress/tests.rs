@@ -83,6 +83,17 @@ fn a_gateway_of_istio_keeps_its_annotations_and_its_traffic_policy_with_the_prox
 }
 
 #[test]
+fn the_logs_of_envoy_and_istio_have_the_attacked_pod_and_the_size_of_its_response() {
+    let all = all_controllers();
+    let (envoy, istio) = (all[2].access_log(), all[4].access_log());
+    let fields = &envoy[0].json["spec"]["telemetry"]["accessLog"]["settings"][0]["format"]["json"];
+
+    assert_eq!(fields["upstream_host"], "%UPSTREAM_HOST%");
+    assert_eq!(fields["bytes_sent"], "%BYTES_SENT%");
+    assert_eq!(istio[0].json["meshConfig"]["accessLogFormat"], fields.to_string());
+}
+
+#[test]
 fn patches_for_one_target_become_one() {
     let haproxy = &all_controllers()[6];
     let joined = Patch::joined([haproxy.access_log(), haproxy.local_traffic()].concat());
