@@ -32,7 +32,8 @@ impl Ingress {
         let has = |mark: &Mark| match *mark {
             Mark::Label(key, end) => label(service, key).is_some_and(|value| value.ends_with(end)),
             Mark::Port(beginning) => ports.iter().any(|name| name.starts_with(beginning)),
-            Mark::ChartBefore(version) => chart_version(service).is_some_and(|found| found < version),
+            Mark::Chart(name) => chart(service).is_some_and(|(found, _)| found == name),
+            Mark::ChartBefore(version) => chart(service).is_some_and(|(_, found)| found < version),
         };
         let row = CONTROLLERS.iter().position(|controller| controller.marks.iter().all(has))?;
         let own = ObjectName::of(service);
@@ -85,8 +86,9 @@ impl Ingress {
     }
 }
 
-/// Returns the major version in a label such as `traefik-37.1.1_up37.1.0`.
-fn chart_version(service: &ObjectMeta) -> Option<u32> {
+/// Returns the name and the major version in a label such as `traefik-37.1.1_up37.1.0`.
+fn chart(service: &ObjectMeta) -> Option<(&str, u32)> {
     let (name_and_major, _) = label(service, "helm.sh/chart")?.split_once('.')?;
-    name_and_major.rsplit('-').next()?.parse().ok()
+    let (name, major) = name_and_major.rsplit_once('-')?;
+    Some((name, major.parse().ok()?))
 }

@@ -29,6 +29,8 @@ pub(super) enum Mark {
     Label(&'static str, &'static str),
     /// A port whose name begins with this text.
     Port(&'static str),
+    /// A chart of this name, which for a subchart is its alias.
+    Chart(&'static str),
     /// A chart with a lower major version.
     ChartBefore(u32),
 }

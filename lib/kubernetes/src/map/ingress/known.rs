@@ -5,7 +5,7 @@
 
 use super::controller::{
     Controller, Installation,
-    Mark::{ChartBefore, Label, Port},
+    Mark::{Chart, ChartBefore, Label, Port},
     Patch,
 };
 use serde_json::{Map, Value, json};
@@ -39,7 +39,7 @@ pub(super) static CONTROLLERS: [Controller; 11] = [
     HAPROXY_TECHNOLOGIES,
     HAPROXY_INGRESS,
     // The chart `kong/ingress` contains `kong/kong` under this name.
-    Controller { marks: &[Port("kong-proxy"), Label(NAME, "gateway")], subchart: Some("gateway"), ..KONG },
+    Controller { marks: &[Port("kong-proxy"), Chart("gateway")], subchart: Some("gateway"), ..KONG },
     KONG,
     NGINX_GATEWAY_FABRIC,
     INGRESS_NGINX,

@@ -94,6 +94,18 @@ fn the_logs_of_envoy_and_istio_have_the_attacked_pod_and_the_size_of_its_respons
 }
 
 #[test]
+fn a_name_override_does_not_change_the_nesting_of_the_values_for_kong() {
+    let values = |name: &str, chart: &str| {
+        let kong = recognise(json!({NAME: name, "helm.sh/chart": chart}), &["kong-proxy"]).unwrap();
+        kong.local_traffic().remove(0).json
+    };
+    let local = json!({"proxy": {"externalTrafficPolicy": "Local"}});
+
+    assert_eq!(values("api-gateway", "kong-2.48.0"), local);
+    assert_eq!(values("edge", "gateway-2.48.0"), json!({"gateway": local}));
+}
+
+#[test]
 fn patches_for_one_target_become_one() {
     let haproxy = &all_controllers()[6];
     let joined = Patch::joined([haproxy.access_log(), haproxy.local_traffic()].concat());
