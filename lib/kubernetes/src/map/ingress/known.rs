@@ -5,7 +5,7 @@
 
 use super::controller::{
     Controller, Installation,
-    Mark::{ChartBefore, Label, Port},
+    Mark::{Chart, ChartBefore, Label, Port},
     Patch,
 };
 use serde_json::{Map, Value, json};
@@ -27,12 +27,11 @@ pub(super) static CONTROLLERS: [Controller; 11] = [
     // Istio creates these for the Gateway API, without a chart.
     Controller {
         marks: &[Label("gateway.istio.io/managed", "gateway-controller")],
-        local_traffic: |it| {
-            let data = json!({"service": "spec: {externalTrafficPolicy: Local}"});
-            it.parameters("", "ConfigMap", json!({"apiVersion": "v1", "data": data}))
-        },
+        local_traffic: |it| istio_overlays(it, json!({})),
+        // With annotations under `infrastructure`, the Service would lose those of the Gateway, which set up its balancer.
         proxy_protocol: |it| {
-            vec![it.infrastructure(json!({"annotations": istio_proxy_protocol()})), istio_log()]
+            let pods = json!({"spec": {"template": {"metadata": {"annotations": istio_proxy_protocol()}}}});
+            [istio_overlays(it, json!({"deployment": pods.to_string()})), vec![istio_log()]].concat()
         },
         ..ISTIO
     },
@@ -40,7 +39,7 @@ pub(super) static CONTROLLERS: [Controller; 11] = [
     HAPROXY_TECHNOLOGIES,
     HAPROXY_INGRESS,
     // The chart `kong/ingress` contains `kong/kong` under this name.
-    Controller { marks: &[Port("kong-proxy"), Label(NAME, "gateway")], subchart: Some("gateway"), ..KONG },
+    Controller { marks: &[Port("kong-proxy"), Chart("gateway")], subchart: Some("gateway"), ..KONG },
     KONG,
     NGINX_GATEWAY_FABRIC,
     INGRESS_NGINX,
@@ -183,11 +182,14 @@ fn envoy_fields() -> Value {
         "start_time": "%START_TIME%",
         "method": "%REQ(:METHOD)%",
         "path": "%REQ(X-ENVOY-ORIGINAL-PATH?:PATH)%",
+        "protocol": "%PROTOCOL%",
         "response_code": "%RESPONSE_CODE%",
+        "bytes_sent": "%BYTES_SENT%",
         "authority": "%REQ(:AUTHORITY)%",
         "user_agent": "%REQ(USER-AGENT)%",
         "x_forwarded_for": "%REQ(X-FORWARDED-FOR)%",
         "downstream_direct_remote_address": "%DOWNSTREAM_DIRECT_REMOTE_ADDRESS%",
+        "upstream_host": "%UPSTREAM_HOST%",
         "upstream_cluster": "%UPSTREAM_CLUSTER%",
     })
 }
@@ -204,6 +206,12 @@ fn envoy_proxy(installation: &Installation<'_>) -> Vec<Patch> {
     });
     let object = json!({"apiVersion": "gateway.envoyproxy.io/v1alpha1", "spec": spec});
     installation.parameters("gateway.envoyproxy.io", "EnvoyProxy", object)
+}
+
+/// A Gateway has only one such ConfigMap, so it always has the traffic policy beside the given overlays.
+fn istio_overlays(installation: &Installation<'_>, mut overlays: Value) -> Vec<Patch> {
+    overlays["service"] = json!("spec: {externalTrafficPolicy: Local}");
+    installation.parameters("", "ConfigMap", json!({"apiVersion": "v1", "data": overlays}))
 }
 
 fn istio_log() -> Patch {

@@ -68,6 +68,44 @@ fn no_values_let_a_stranger_name_the_client_of_a_line() {
 }
 
 #[test]
+fn a_gateway_of_istio_keeps_its_annotations_and_its_traffic_policy_with_the_proxy_protocol() {
+    let istio = &all_controllers()[3];
+    let (patches, earlier) = (istio.proxy_protocol(&[[10, 0, 8, 2].into()]), istio.local_traffic());
+
+    let overlays = &patches[0].json["data"];
+    let deployment: Value = serde_json::from_str(overlays["deployment"].as_str().unwrap()).unwrap();
+    let annotations = json!({"proxy.istio.io/config": "gatewayTopology: {proxyProtocol: {}}"});
+    assert_eq!(deployment, json!({"spec": {"template": {"metadata": {"annotations": annotations}}}}));
+    assert_eq!(earlier[0].json["data"], json!({"service": overlays["service"]}));
+
+    let reference = json!({"group": "", "kind": "ConfigMap", "name": "public-netguard"});
+    assert_eq!(patches[1].json, json!({"spec": {"infrastructure": {"parametersRef": reference}}}));
+}
+
+#[test]
+fn the_logs_of_envoy_and_istio_have_the_attacked_pod_and_the_size_of_its_response() {
+    let all = all_controllers();
+    let (envoy, istio) = (all[2].access_log(), all[4].access_log());
+    let fields = &envoy[0].json["spec"]["telemetry"]["accessLog"]["settings"][0]["format"]["json"];
+
+    assert_eq!(fields["upstream_host"], "%UPSTREAM_HOST%");
+    assert_eq!(fields["bytes_sent"], "%BYTES_SENT%");
+    assert_eq!(istio[0].json["meshConfig"]["accessLogFormat"], fields.to_string());
+}
+
+#[test]
+fn a_name_override_does_not_change_the_nesting_of_the_values_for_kong() {
+    let values = |name: &str, chart: &str| {
+        let kong = recognise(json!({NAME: name, "helm.sh/chart": chart}), &["kong-proxy"]).unwrap();
+        kong.local_traffic().remove(0).json
+    };
+    let local = json!({"proxy": {"externalTrafficPolicy": "Local"}});
+
+    assert_eq!(values("api-gateway", "kong-2.48.0"), local);
+    assert_eq!(values("edge", "gateway-2.48.0"), json!({"gateway": local}));
+}
+
+#[test]
 fn patches_for_one_target_become_one() {
     let haproxy = &all_controllers()[6];
     let joined = Patch::joined([haproxy.access_log(), haproxy.local_traffic()].concat());
