@@ -3,7 +3,7 @@
 //! Invariant: a host that is connected, that is still a node, or that never was one, does not count as deleted.
 
 use crate::enforcement::agents::Agents;
-use netguard_cluster::{kubernetes::agent_name, raft::Consensus};
+use netguard_cluster::raft::Consensus;
 use netguard_core::{identity::Role, trace::TraceParent};
 use netguard_kubernetes::ClusterMap;
 use netguard_ledger::{Actor, Agent, Command, Ledger, RequestId};
@@ -24,7 +24,7 @@ pub(crate) async fn follow(map: watch::Receiver<ClusterMap>, consensus: Consensu
         if !map.is_complete() || map.fault().is_some() {
             continue;
         }
-        let nodes: BTreeSet<String> = map.nodes().map(|node| agent_name(&node.name)).collect();
+        let nodes: BTreeSet<String> = map.nodes().map(|node| node.name.clone()).collect();
         let of_nodes = ledger.agents().filter(|agent| {
             Agent::NODE_ROLES.contains(&agent.role)
                 && (nodes.contains(&agent.id) || seen.contains(&agent.id) || joined_as_pod(&ledger, agent))

@@ -16,7 +16,7 @@ mod siblings;
 pub use client::client;
 pub use membership::{become_member, leave};
 pub use pod_setup::{keep_ca_published, keep_owner_renewed, prepare};
-pub use review::{PodIdentity, ReviewError, Reviewer, agent_name};
+pub use review::{PodIdentity, ReviewError, Reviewer};
 
 use crate::{node::HostPort, services::Services};
 use netguard_core::identity::Role;

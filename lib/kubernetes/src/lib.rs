@@ -2,12 +2,14 @@
 //!
 //! Invariant: the map has only addresses, names and owners, and keeps them while the API server does not answer.
 
+mod agent_name;
 mod events;
 pub mod login;
 mod map;
 pub mod request;
 mod watch;
 
+pub use agent_name::agent_name;
 pub use events::PodEvents;
 pub use map::{
     ACCEPT_ANNOTATION, AccessLog, ClusterMap, Controller, ENFORCE_LABEL, Endpoint, EndpointPort,

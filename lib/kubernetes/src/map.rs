@@ -33,6 +33,8 @@ const KINDS: [&str; 5] = ["Node", "Pod", "Service", "EndpointSlice", "Namespace"
 #[derive(Debug, Clone, Default)]
 pub struct ClusterMap {
     nodes: Table<Node>,
+    /// The names of their agents.
+    node_names: RedBlackTreeSetSync<String>,
     /// The name of the node that sends from each address.
     node_addresses: RedBlackTreeMapSync<IpAddr, String>,
     /// The pod networks of all nodes, by their first addresses.
@@ -105,9 +107,10 @@ impl ClusterMap {
         self.pods.changed_at(address)
     }
 
+    /// Whether the agents of a node have this name.
     #[must_use]
     pub fn has_node(&self, name: &str) -> bool {
-        self.nodes.contains_key(&ObjectName::new("", name))
+        self.node_names.contains(name)
     }
 
     /// Whether a pod has an address, or had it some minutes ago.
@@ -146,6 +149,7 @@ impl ClusterMap {
         if !change.apply(&mut self.nodes) {
             return false;
         }
+        self.node_names = self.nodes.values().map(|node| node.name.clone()).collect();
         let addresses =
             self.nodes.values().flat_map(|node| node.sends_from().map(|it| (it, node.name.clone())));
         self.node_addresses = addresses.collect();

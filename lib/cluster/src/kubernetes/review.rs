@@ -1,17 +1,16 @@
 //! Identifies pods by the tokens of their service accounts, which the API server reviews.
 
 use super::KubernetesConfig;
-use data_encoding::HEXLOWER;
 use k8s_openapi::api::authentication::v1::{TokenReview, TokenReviewSpec, TokenReviewStatus};
 use kube::{Api, Client, api::PostParams};
-use netguard_core::identity::{Role, is_name};
+use netguard_core::identity::Role;
 use netguard_daemon::BoxFuture;
-use netguard_kubernetes::request::{ApiError, answer};
-use sha2::{Digest as _, Sha256};
+use netguard_kubernetes::{
+    agent_name,
+    request::{ApiError, answer},
+};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Longest name of an agent, in characters.
-const MAX_NAME_LENGTH: usize = 63;
 /// Longest accepted token, in bytes. Those of Kubernetes have 1 to 2 KiB.
 const MAX_TOKEN_BYTES: usize = 8 << 10;
 
@@ -105,25 +104,5 @@ impl Reviewer {
         let name = names.and_then(|names| names.first()).filter(|name| !name.is_empty());
         let name = name.ok_or(ReviewError::NoLocation)?;
         Ok(PodIdentity { role, name: agent_name(name) })
-    }
-}
-
-/// Returns the name unchanged if it is a valid name in NetGuard. Otherwise returns its beginning and a digest of all of
-/// it: a node's name may have 253 characters.
-#[must_use]
-pub fn agent_name(name: &str) -> String {
-    if is_name(name) {
-        return name.to_owned();
-    }
-    let digest = Sha256::digest(name);
-    let digest = HEXLOWER.encode(&digest[..6]);
-    let kept: String = name
-        .chars()
-        .filter(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '.' | '-'))
-        .take(MAX_NAME_LENGTH - 1 - digest.len())
-        .collect();
-    match kept.trim_matches(['.', '-']) {
-        "" => digest,
-        kept => format!("{kept}-{digest}"),
     }
 }

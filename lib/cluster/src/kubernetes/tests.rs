@@ -1,10 +1,9 @@
 //! Tests how pods are identified, and which settings are refused.
 
 use super::{
-    review::{PodIdentity, ReviewError, Reviewer, agent_name},
+    review::{PodIdentity, ReviewError, Reviewer},
     *,
 };
-use netguard_core::identity::is_name;
 use serde_json::{Value, json};
 
 const SETTINGS: &str = "cluster: prod\nstateful_set: netguard\npublished: netguard-ca\n\
@@ -78,15 +77,6 @@ fn only_texts_that_look_like_a_token_are_sent_to_the_api_server() {
     for other in ["", "ngj1.0.1.2", "eyJ.a", "eyJ.a.b.c", "eyJ..b", "eyJ.a b.c", "eyJ.a\n.c", &long] {
         assert!(!Reviewer::looks_like_token(other), "{other:?}");
     }
-}
-
-#[test]
-fn every_node_name_becomes_a_valid_and_unique_name() {
-    assert_eq!(agent_name("ip-10-0-1-2.ec2.internal"), "ip-10-0-1-2.ec2.internal");
-    let long = |last: char| format!("gke-{}-{last}.internal", "pool.".repeat(20));
-    let (one, other) = (agent_name(&long('a')), agent_name(&long('b')));
-    assert!(is_name(&one) && is_name(&other) && one != other, "{one} {other}");
-    assert!(is_name(&agent_name("-UPPER")), "{}", agent_name("-UPPER"));
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! A node, and the addresses with which it sends.
 
 use super::entry::{Entry, addresses, annotation};
+use crate::agent_name;
 use k8s_openapi::api::core::v1 as api;
 use netguard_core::net::{Prefix, address_from_number, address_to_number};
 use std::net::IpAddr;
@@ -21,6 +22,7 @@ const TUNNEL_ANNOTATIONS: [&str; 7] = [
 /// A node of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Node {
+    /// The name of its agents, which differs from a long name in Kubernetes.
     pub name: String,
     /// Its internal and external addresses, and those of its tunnels that it announces.
     pub addresses: Vec<IpAddr>,
@@ -47,6 +49,6 @@ impl Entry for Node {
         let addresses = addresses(of_tunnels.chain(listed).take(MAX_ADDRESSES));
         let networks = node.spec.and_then(|spec| spec.pod_cidrs).unwrap_or_default();
         let pod_networks = networks.iter().filter_map(|network| network.parse().ok()).collect();
-        Some(Self { name: node.metadata.name?, addresses, pod_networks })
+        Some(Self { name: agent_name(&node.metadata.name?), addresses, pod_networks })
     }
 }

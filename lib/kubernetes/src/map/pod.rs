@@ -4,6 +4,7 @@ use super::{
     access_log::AccessLog,
     entry::{Entry, ObjectName, addresses, label},
 };
+use crate::agent_name;
 use k8s_openapi::{api::core::v1 as api, apimachinery::pkg::apis::meta::v1::ObjectMeta};
 use netguard_core::{pod::PodName, time::Timestamp};
 use std::{net::IpAddr, sync::Arc};
@@ -14,6 +15,7 @@ pub struct Pod {
     pub name: ObjectName,
     pub uid: String,
     pub workload: Workload,
+    /// The name of the agents on its node.
     pub node: String,
     /// Empty until it has its network, and for a pod in the network of its node.
     pub addresses: Vec<IpAddr>,
@@ -71,7 +73,7 @@ impl Entry for Arc<Pod> {
             name: ObjectName::of(&metadata),
             workload: Workload::of(&metadata),
             uid: metadata.uid?,
-            node: spec.node_name?,
+            node: agent_name(&spec.node_name?),
             addresses: addresses(own.iter().map(|it| &it.ip)),
             created_at: Timestamp::from_secs(created.try_into().unwrap_or_default()),
             is_terminating: metadata.deletion_timestamp.is_some(),

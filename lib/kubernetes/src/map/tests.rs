@@ -121,6 +121,22 @@ fn a_node_sends_from_the_ends_of_its_tunnels_unless_a_pod_has_that_address() {
 }
 
 #[test]
+fn a_node_with_a_long_name_has_the_name_of_its_agents() {
+    let long = format!("{}.internal", "n".repeat(70));
+    let node: Node = entry(json!({"metadata": {"name": long}})).unwrap();
+    let mut on_node = api_pod();
+    on_node["spec"]["nodeName"] = long.as_str().into();
+    let mut map = ClusterMap::default();
+    map.change_nodes(Change::Set(ObjectName::new("", &long), node), at(0));
+
+    let sensor = crate::agent_name(&long);
+    assert!(map.has_node(&sensor));
+    assert_eq!(entry::<Arc<Pod>>(on_node).unwrap().node, sensor);
+    map.change_nodes(Change::Remove(ObjectName::new("", &long)), at(1));
+    assert!(!map.has_node(&sensor));
+}
+
+#[test]
 fn only_exposed_services_are_kept() {
     let service = |spec: Value| {
         let status =
