@@ -6,7 +6,7 @@ use netguard_core::{
     net::{Prefix, Protocol},
     time::Timestamp,
 };
-use netguard_kubernetes::{ClusterMap, ObjectName, Pod, Service};
+use netguard_kubernetes::{ClusterMap, Endpoint, ObjectName, Pod, Service};
 use netguard_proto::v1::{PodLog, PodLogs};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -34,6 +34,8 @@ pub(super) struct Facts<'a> {
     pub(super) pods: Vec<&'a Pod>,
     /// Those whose logs are read, each with the log that shows most.
     pub(super) logs: Vec<(&'a Pod, &'a PodLog)>,
+    /// The names of those that get new connections.
+    ready: BTreeSet<&'a str>,
     /// The balancers before it that are listed proxies, and the sources that may be others.
     pub(super) declared: BTreeSet<IpAddr>,
     pub(super) undeclared: BTreeSet<IpAddr>,
@@ -70,8 +72,11 @@ impl<'a> Reports<'a> {
 
     pub(super) fn about(&self, service: &'a Service) -> Facts<'a> {
         let map = self.map;
-        let endpoints = map.endpoints(&service.name).flat_map(|slice| &slice.endpoints);
-        let names: BTreeSet<&str> = endpoints.filter_map(|endpoint| endpoint.pod.as_deref()).collect();
+        let endpoints: Vec<&Endpoint> =
+            map.endpoints(&service.name).flat_map(|slice| &slice.endpoints).collect();
+        let names: BTreeSet<&str> = endpoints.iter().filter_map(|endpoint| endpoint.pod.as_deref()).collect();
+        let ready =
+            endpoints.into_iter().filter(|it| it.is_ready).filter_map(|it| it.pod.as_deref()).collect();
         let pods =
             names.into_iter().filter_map(|name| map.pod(&ObjectName::new(&service.name.namespace, name)));
         let pods: Vec<&Pod> = pods.map(|pod| &**pod).filter(|pod| !pod.is_terminating).collect();
@@ -84,7 +89,7 @@ impl<'a> Reports<'a> {
             sources.insert(*source);
         }
         undeclared.extend(logs.iter().filter_map(|(_, log)| self.outside_proxy(log)));
-        Facts { service, fleet: self.fleet, pods, logs, declared, undeclared, now: self.now }
+        Facts { service, fleet: self.fleet, pods, logs, ready, declared, undeclared, now: self.now }
     }
 
     /// Only the sensor of a pod's own node can know its log. Some controllers have a second container with messages.
@@ -137,6 +142,16 @@ impl Facts<'_> {
     /// Whether a log names the clients of a listed proxy, and is believed.
     pub(super) fn names_proxied_clients(&self) -> bool {
         self.any_log(|log| log.names_proxied && log.trusted)
+    }
+
+    /// Returns a pod that gets connections, and whose log should have been found by now but is not read.
+    pub(super) fn pod_without_log(&self) -> Option<&Pod> {
+        let with_log: BTreeSet<&ObjectName> = self.logs.iter().map(|(pod, _)| &pod.name).collect();
+        self.pods.iter().copied().find(|pod| {
+            self.ready.contains(pod.name.name.as_str())
+                && self.now.since(pod.created_at) >= FOUND_WITHIN
+                && !with_log.contains(&pod.name)
+        })
     }
 
     /// Whether all its pods are so new that their logs may still be found.

@@ -62,12 +62,15 @@ impl Facts<'_> {
             let values = own_values(json!({"sensor": {"podLogs": true}}));
             return Some(Finding::new(NO_LOG, why, "let it read them", vec![values]));
         }
-        (self.logs.is_empty() && !self.is_starting()).then(|| {
-            let why = "no log of its pods is recognised, so attacks inside TLS are not seen";
-            let remedy = "name their server with the annotation `netguard.io/log-program`, or put them behind an \
-                          ingress controller";
-            Finding::new(NO_LOG, why, remedy, Vec::new())
-        })
+        let why = if self.logs.is_empty() && !self.is_starting() {
+            "no log of its pods is recognised, so attacks inside TLS are not seen".to_owned()
+        } else {
+            let pod = &self.pod_without_log()?.name.name;
+            format!("no log of its pod {pod} is recognised, so attacks on that pod inside TLS are not seen")
+        };
+        let remedy = "name their server with the annotation `netguard.io/log-program`, or put them behind an \
+                      ingress controller";
+        Some(Finding::new(NO_LOG, why, remedy, Vec::new()))
     }
 
     fn missing_log(&self) -> Option<Finding> {

@@ -12,6 +12,8 @@ const BALANCER: &str = "10.0.8.2";
 struct Site {
     service: Service,
     pod: Pod,
+    /// A further pod without a log, and whether it is ready.
+    second_pod: Option<(Pod, bool)>,
     log: v1::PodLog,
     report: v1::PodLogs,
     responder: AgentStatus,
@@ -45,6 +47,7 @@ impl Site {
                 access_log: Some(AccessLog::Json),
                 ..Pod::default()
             },
+            second_pod: None,
             log: v1::PodLog {
                 pod: "edge/traefik-1".into(),
                 workload: "edge/traefik".into(),
@@ -86,7 +89,16 @@ impl Site {
         };
         map.add_pod(former.clone(), Timestamp::default());
         map.remove_pod(&former.name, Timestamp::from_secs(900));
-        let endpoints = vec![Endpoint { address: [10, 244, 1, 7].into(), pod: Some("traefik-1".into()) }];
+        let endpoint = |pod: &Pod, is_ready| Endpoint {
+            address: [10, 244, 1, 7].into(),
+            pod: Some(pod.name.name.clone()),
+            is_ready,
+        };
+        let mut endpoints = vec![endpoint(&self.pod, true)];
+        if let Some((pod, is_ready)) = &self.second_pod {
+            map.add_pod(pod.clone(), Timestamp::default());
+            endpoints.push(endpoint(pod, *is_ready));
+        }
         map.add_service(
             self.service.clone(),
             EndpointSlice { service: "traefik".into(), ports: vec![], endpoints },
@@ -161,6 +173,21 @@ fn only_clients_of_its_own_ports_and_a_working_responder_protect_a_service() {
 
     (site.responder.connected, site.log.client_ports) = (true, vec![80, 30_081]);
     site.expect(Protection::NotYetSeen, &[]);
+}
+
+#[test]
+fn a_pod_without_a_log_leaves_its_service_unprotected_unless_it_is_new_or_gets_no_connections() {
+    let mut site = Site::with_clients();
+    let old = Pod { name: ObjectName::new("edge", "traefik-2"), node: "node-1".into(), ..Pod::default() };
+    let new = Pod { created_at: Timestamp::from_secs(990), ..old.clone() };
+
+    site.second_pod = Some((old.clone(), true));
+    site.expect(Protection::Unprotected, &["service.no_log"]);
+
+    for harmless in [(old, false), (new, true)] {
+        site.second_pod = Some(harmless);
+        site.expect(Protection::Protected, &[]);
+    }
 }
 
 #[test]

@@ -28,6 +28,8 @@ pub struct Endpoint {
     pub address: IpAddr,
     /// The name of its pod.
     pub pod: Option<String>,
+    /// Whether it gets new connections.
+    pub is_ready: bool,
 }
 
 impl Entry for EndpointSlice {
@@ -42,7 +44,9 @@ impl Entry for EndpointSlice {
             let pod = entry.target_ref.filter(|target| target.kind.as_deref() == Some("Pod"));
             // Kubernetes uses only the first address of an endpoint.
             let address = addresses(entry.addresses.first()).pop()?;
-            Some(Endpoint { address, pod: pod.and_then(|pod| pod.name) })
+            // The API defines a missing condition as ready.
+            let is_ready = entry.conditions.and_then(|conditions| conditions.ready).unwrap_or(true);
+            Some(Endpoint { address, pod: pod.and_then(|pod| pod.name), is_ready })
         };
         Some(Self {
             service: label(&slice.metadata, "kubernetes.io/service-name")?.to_owned(),
