@@ -21,6 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The most rows in a list, and the most conditions.
 const MAX_ROWS: usize = 512;
 const MAX_CONDITIONS: usize = 32;
+/// The most addresses, and the most ports, in a row. A Service can have tens of thousands, and a list is one message.
+const MAX_IN_ROW: usize = 64;
 
 /// The exposed Services, and what keeps them from being protected.
 #[derive(Debug, Default)]
@@ -34,15 +36,21 @@ impl ServiceStates {
     pub(crate) fn of(map: &ClusterMap, fleet: &Fleet, now: Timestamp) -> Self {
         let reports = Reports::new(map, fleet, now);
         let (mut states, mut exposed_pods) = (Self::default(), BTreeSet::new());
+        let (mut of_namespace, mut conditions) = (BTreeMap::<&str, usize>::new(), Vec::new());
         for service in map.services() {
             let facts = reports.about(service);
             exposed_pods.extend(facts.pods.iter().map(|pod| pod.name.to_string()));
             let assessment = Assessment::of(&facts);
-            if !facts.is_accepted() {
-                states.conditions.extend(assessment.findings.iter().map(|it| describe(service, it)));
+            for finding in assessment.findings.iter().filter(|_| !facts.is_accepted()) {
+                let turn = of_namespace.entry(&service.name.namespace).or_default();
+                *turn += 1;
+                conditions.push((*turn, describe(service, finding)));
             }
             states.services.push(row(&facts, assessment));
         }
+        // The namespaces take turns, so that one cannot push the problems of the others over the limit.
+        conditions.sort_by_key(|(turn, _)| *turn);
+        states.conditions.extend(conditions.into_iter().map(|(_, condition)| condition));
         states.conditions.extend(of_other_pods(&reports, &exposed_pods));
         states.conditions.truncate(MAX_CONDITIONS);
         states.services.sort_by_key(|service| (service.protection(), service.accepted));
@@ -102,8 +110,8 @@ fn row(facts: &Facts<'_>, assessment: Assessment) -> v1::KubernetesService {
         name: service.name.to_string(),
         r#type: service_type.to_owned(),
         traffic_policy: if service.is_local { "Local" } else { "Cluster" }.to_owned(),
-        addresses: addresses.map(ToString::to_string).collect(),
-        ports: service.ports.iter().map(port).collect(),
+        addresses: addresses.take(MAX_IN_ROW).map(ToString::to_string).collect(),
+        ports: service.ports.iter().take(MAX_IN_ROW).map(port).collect(),
         program: facts.program().to_owned(),
         state: v1::ServiceState::from(assessment.state).into(),
         why: assessment.why,

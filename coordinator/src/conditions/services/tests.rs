@@ -78,6 +78,10 @@ impl Site {
     }
 
     fn states(&self) -> ServiceStates {
+        self.states_in(&self.map())
+    }
+
+    fn map(&self) -> ClusterMap {
         let mut map = ClusterMap::listed();
         let (addresses, pod_networks) = (vec![[10, 0, 0, 11].into()], vec!["10.244.1.0/24".parse().unwrap()]);
         map.add_node(Node { name: "node-1".into(), addresses, pod_networks });
@@ -103,7 +107,7 @@ impl Site {
             self.service.clone(),
             EndpointSlice { service: "traefik".into(), ports: vec![], endpoints },
         );
-        self.states_in(&map)
+        map
     }
 
     #[track_caller]
@@ -257,4 +261,26 @@ fn without_a_map_the_pod_is_named() {
     let found: Vec<_> =
         conditions.iter().map(|it| (it.named[0].as_str(), it.condition.name.as_str())).collect();
     assert_eq!(found, [("pods of edge/traefik", "service.hides_clients")]);
+}
+
+#[test]
+fn one_namespace_neither_displaces_the_problems_of_another_nor_fills_the_list() {
+    let mut site = Site::quiet();
+    site.pod.access_log = Some(AccessLog::Off);
+    let mut map = site.map();
+    let pod = Pod { name: ObjectName::new("a-tenant", "web"), node: "node-1".into(), ..Pod::default() };
+    map.add_pod(pod, Timestamp::default());
+    for number in 0..MAX_CONDITIONS {
+        let name = ObjectName::new("a-tenant", &format!("web-{number}"));
+        let endpoint = Endpoint { address: [10, 244, 1, 8].into(), pod: Some("web".into()), is_ready: true };
+        let slice = EndpointSlice { service: name.name.clone(), ports: vec![], endpoints: vec![endpoint] };
+        let external_addresses = (0..=u8::MAX).map(|last| [192, 0, 2, last].into()).collect();
+        map.add_service(Service { name, external_addresses, ..site.service.clone() }, slice);
+    }
+
+    let states = site.states_in(&map);
+
+    assert_eq!(states.conditions.len(), MAX_CONDITIONS);
+    assert_eq!(states.conditions[1].named, ["Service edge/traefik"]);
+    assert_eq!(states.services.iter().map(|it| it.addresses.len()).max(), Some(MAX_IN_ROW));
 }
