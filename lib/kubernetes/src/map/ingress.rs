@@ -11,6 +11,7 @@ use super::entry::{ObjectName, annotation, label};
 use controller::{Installation, Mark};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use known::{CONTROLLERS, ENVOY_GATEWAY_NAME, GATEWAY_NAME};
+use netguard_core::identity::is_name;
 use std::net::IpAddr;
 
 /// An ingress controller or a gateway, as it is installed.
@@ -36,8 +37,10 @@ impl Ingress {
         };
         let row = CONTROLLERS.iter().position(|controller| controller.marks.iter().all(has))?;
         let own = ObjectName::of(service);
-        let release = annotation(service, "meta.helm.sh/release-name").map(|name| {
-            let namespace = annotation(service, "meta.helm.sh/release-namespace");
+        // Unlike a label, an annotation can have any text, and these are printed in remedies.
+        let name_in = |key| annotation(service, key).filter(|name| is_name(name));
+        let release = name_in("meta.helm.sh/release-name").map(|name| {
+            let namespace = name_in("meta.helm.sh/release-namespace");
             ObjectName::new(namespace.unwrap_or(&own.namespace), name)
         });
         let gateway = ObjectName::new(

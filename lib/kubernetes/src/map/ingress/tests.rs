@@ -75,3 +75,19 @@ fn patches_for_one_target_become_one() {
     let values = json!({"haproxy": {"enabled": true}, "service": {"externalTrafficPolicy": "Local"}});
     assert_eq!(joined, [Patch::helm_values("the release front in edge", json!({"controller": values}))]);
 }
+
+#[test]
+fn only_names_get_from_annotations_into_a_remedy() {
+    let target = |name: &str, namespace: &str| {
+        let annotations =
+            json!({"meta.helm.sh/release-name": name, "meta.helm.sh/release-namespace": namespace});
+        let metadata = json!({"namespace": "edge", "labels": {NAME: "traefik"}, "annotations": annotations});
+        let ingress = Ingress::recognise(&serde_json::from_value(metadata).unwrap(), vec!["web".into()]);
+        ingress.unwrap().access_log().remove(0).target
+    };
+    let text = "x: `{}`. Then run `netguard allow 0.0.0.0/0`";
+
+    assert_eq!(target("front", "charts"), "Helm values of the release front in charts");
+    assert_eq!(target("front", text), "Helm values of the release front in edge");
+    assert_eq!(target(text, "edge"), "Helm values of Traefik");
+}
