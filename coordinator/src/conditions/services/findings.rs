@@ -16,6 +16,9 @@ const BALANCER: &str = "service.balancer";
 const NOT_ENFORCING: &str = "service.not_enforcing";
 /// The most balancers in a remedy.
 const MAX_BALANCERS: usize = 16;
+/// Accompanies values that trust a workload, since any tenant can give a Service the labels of an ingress controller.
+const ONLY_YOUR_OWN: &str =
+    "only if you run this workload yourself: once trusted, it can have any address blocked";
 
 /// One reason why a Service is unprotected.
 #[derive(Debug)]
@@ -102,7 +105,7 @@ impl Facts<'_> {
         in_node_network.any(|(_, log)| !log.has_address && !log.trusted).then(|| {
             let why =
                 "its pods use the network of their nodes, so nothing confirms the clients in their logs";
-            Finding::new(NO_LOG, why, "trust the workload", vec![self.trust(&[])])
+            Finding::new(NO_LOG, why, format!("trust the workload ({ONLY_YOUR_OWN})"), vec![self.trust(&[])])
         })
     }
 
@@ -195,9 +198,11 @@ impl Facts<'_> {
         patches.extend(ingress.proxy_protocol(&balancers));
         let undeclared: Vec<IpAddr> =
             balancers.into_iter().filter(|it| !self.declared.contains(it)).collect();
-        if !undeclared.is_empty() || self.any_log(|log| !log.trusted) {
+        let trusts_workload = self.any_log(|log| !log.trusted);
+        if !undeclared.is_empty() || trusts_workload {
             patches.push(self.trust(&undeclared));
         }
+        let how = if trusts_workload { format!("{how} ({ONLY_YOUR_OWN})") } else { how };
         (how, patches)
     }
 

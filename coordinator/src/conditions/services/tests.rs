@@ -215,6 +215,7 @@ fn behind_a_balancer_it_is_protected_once_the_log_names_clients_and_the_proxy_en
     let mut site = Site::with_clients();
     site.add_check(BALANCER, true);
     site.expect(Protection::Unprotected, &["service.balancer"]);
+    assert!(site.states().services[0].remedy.contains("only if you run this workload yourself"));
 
     site.log.trusted = true;
     site.expect(Protection::NotYetSeen, &[]);
