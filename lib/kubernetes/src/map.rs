@@ -113,12 +113,6 @@ impl ClusterMap {
         self.node_names.contains(name)
     }
 
-    /// Whether a pod has an address, or had it some minutes ago.
-    #[must_use]
-    pub fn is_of_recent_pod(&self, address: IpAddr) -> bool {
-        self.pods.knows(address)
-    }
-
     /// Whether a namespace has [`ENFORCE_LABEL`].
     #[must_use]
     pub fn is_enforced(&self, namespace: &str) -> bool {

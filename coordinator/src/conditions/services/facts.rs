@@ -65,9 +65,8 @@ impl<'a> Reports<'a> {
     }
 
     fn is_of_cluster(&self, address: IpAddr) -> bool {
-        self.map.node_within(Prefix::host(address)).is_some()
-            || self.map.is_of_recent_pod(address)
-            || self.map.nodes().flat_map(|node| &node.pod_networks).any(|network| network.contains(address))
+        let host = Prefix::host(address);
+        self.map.node_within(host).is_some() || self.map.has_pod_within(host)
     }
 
     pub(super) fn about(&self, service: &'a Service) -> Facts<'a> {

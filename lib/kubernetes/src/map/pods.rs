@@ -65,10 +65,6 @@ impl Pods {
         former.or_else(current).map(|owner| &owner.pod)
     }
 
-    pub(super) fn knows(&self, address: IpAddr) -> bool {
-        self.owners.contains_key(&address)
-    }
-
     /// Whether a pod has this address now.
     pub(super) fn has(&self, address: IpAddr) -> bool {
         self.owners.get(&address).is_some_and(|owners| owners.iter().any(|owner| owner.until.is_none()))
