@@ -378,14 +378,15 @@ impl EnrolmentService {
         Ok(issued)
     }
 
-    /// Records the certificate of an admin that replaces no other one.
-    async fn record_first_certificate(
+    /// Records the certificate of an admin that has presented none. `renewed` is the digest of one that it follows.
+    async fn record_certificate(
         &self,
         identity: &SpiffeId,
         response: &EnrollResponse,
+        renewed: Option<[u8; 32]>,
     ) -> Result<(), EnrolmentError> {
         if let Some(command) =
-            self.issued_command(identity, &response.certificate, response.not_after, None)?
+            self.issued_command(identity, &response.certificate, response.not_after, renewed)?
         {
             let actor = Actor::Leader(self.node.node_id);
             self.propose(actor, command).await?.outcome.map_err(EnrolmentError::Refused)?;
@@ -466,7 +467,7 @@ impl EnrollService for EnrolmentService {
             let accepted = self.check_request(request.get_ref()).await?;
             let (identity, node_id) = self.register(&accepted).await?;
             let response = self.issue_certificates(&accepted, &identity, node_id)?;
-            self.record_first_certificate(&identity, &response).await?;
+            self.record_certificate(&identity, &response, None).await?;
             Ok((identity, response))
         };
         match done.await {

@@ -16,7 +16,7 @@ use netguard_client::{
 use netguard_coordinator::app::Running;
 use netguard_daemon::drain::Drain;
 use netguard_kubernetes::login::{CERTIFICATE_LIFETIME, Secret};
-use netguard_proto::v1::{CreateTokenRequest, GetStatusRequest};
+use netguard_proto::v1::{CreateTokenRequest, GetStatusRequest, ListAuditRequest};
 use serde_json::{Value, json};
 use std::{fs::File, path::Path, sync::Arc, time::SystemTime};
 use tempfile::TempDir;
@@ -134,6 +134,24 @@ async fn a_user_has_the_highest_role_that_is_bound_until_the_bindings_are_remove
     let channel = crate::cluster::connect(&viewer, &running.agents.to_string()).await;
     let refused = request_renewal(channel, new_key().unwrap().csr_der).await.unwrap_err().to_string();
     assert!(refused.contains("not renewed with itself"), "{refused}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_next_certificate_of_a_user_is_recorded_as_a_renewal() {
+    let (root, drain) = (tempfile::tempdir().unwrap(), Drain::new());
+    let (_running, laptop) = fleet(&root, &drain).await;
+    let directory = root.path().join("laptop");
+    let options = ClusterOptions { identity: Some(directory.clone()), ..ClusterOptions::default() };
+    laptop.objects.bind(USER, "view", "system.netguard");
+    let mut cluster = Cluster::open_through(Arc::new(laptop), &options).await.unwrap();
+
+    make_renewal_due(&directory);
+    let listed = cluster
+        .call(Retry::Safe, async |mut client| client.list_audit(ListAuditRequest::default()).await)
+        .await;
+
+    let of_user = listed.unwrap().entries.into_iter().filter(|entry| entry.subject.contains("k8s_alice"));
+    assert_eq!(of_user.map(|entry| entry.action).collect::<Vec<_>>(), ["admin.issue", "renew"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
