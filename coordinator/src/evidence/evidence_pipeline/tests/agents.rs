@@ -74,8 +74,17 @@ impl Sensor {
     }
 
     pub(super) async fn connect_as(cluster: &Cluster, node: u64, identity: &str, hello: Hello) -> Self {
+        Self::connect_raw(cluster, node, identity, hello.into()).await
+    }
+
+    pub(super) async fn connect_raw(
+        cluster: &Cluster,
+        node: u64,
+        identity: &str,
+        hello: v1::SensorHello,
+    ) -> Self {
         let (sender, messages) = mpsc::channel(1024);
-        let first = v1::SensorMessage { of: Some(sensor_message::Of::Hello(hello.into())) };
+        let first = v1::SensorMessage { of: Some(sensor_message::Of::Hello(hello)) };
         sender.send(first).await.unwrap();
         let mut client = SensorServiceClient::new(cluster.channel(node));
         let request = identified(ReceiverStream::new(messages), identity);

@@ -1,7 +1,7 @@
 //! Scans from pods: their alert, and their block.
 
 use super::{
-    agents::Sensor,
+    agents::{Sensor, hello},
     cluster::{Cluster, until},
 };
 use netguard_cluster::wall_clock::now;
@@ -11,8 +11,9 @@ use netguard_core::{
     sign::{Sign, SignKind},
     subject::Subject,
 };
-use netguard_kubernetes::{ClusterMap, ObjectName, Pod, Workload};
+use netguard_kubernetes::{ClusterMap, Node, ObjectName, Pod, Workload};
 use netguard_ledger::{Command, NEWEST_VERSION};
+use netguard_proto::v1::{SensorHello, sensor_instruction::Of};
 use std::net::{IpAddr, Ipv4Addr};
 
 const ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 244, 1, 7));
@@ -120,4 +121,25 @@ async fn a_sensor_cannot_accuse_the_pod_of_another_node() {
     sensor.send(vec![scan()]).await;
     assert_eq!(concerns(&cluster.alerts_with("which is no known pod").await), ["node-2"]);
     assert_eq!(cluster.nodes[&1].consensus.ledger().decision_count(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_sensor_that_knows_kubernetes_learns_that_its_host_is_a_node() {
+    let cluster = Cluster::with_scanner().await;
+    for name in ["node-1", "node-2"] {
+        cluster.change_map(|map| map.add_node(Node { name: name.into(), ..Node::default() }));
+    }
+    let mut older = Sensor::connect(&cluster, 1, "node-2").await;
+    let current = SensorHello { reads_services: true, ..hello("node-1").into() };
+    let mut current = Sensor::connect_raw(&cluster, 1, "sensor/node-1", current).await;
+
+    while !matches!(current.next().await.unwrap().unwrap(), Of::IsNode(true)) {}
+
+    let sequence = older.send(Vec::new()).await;
+    loop {
+        match older.next().await.unwrap().unwrap() {
+            Of::Credit(credit) if credit.acknowledged >= sequence => break,
+            other => assert!(!matches!(other, Of::IsNode(_))),
+        }
+    }
 }

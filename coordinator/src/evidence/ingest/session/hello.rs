@@ -119,12 +119,6 @@ pub(super) async fn open_session(
             sensor_instruction::Of::Standing,
             outbound.clone(),
         )));
-        let map = shared.cluster_map.clone();
-        instructions.push(Box::pin(super::instructions::announce_node(
-            map,
-            sensor.clone(),
-            outbound.clone(),
-        )));
         let learning = shared.samples.instruction();
         instructions.push(Box::pin(send_changes(
             learning,
@@ -134,6 +128,12 @@ pub(super) async fn open_session(
         instructions.push(Box::pin(shared.capture.clone().send_pauses(sensor.clone(), outbound.clone())));
     }
     if is_sensor && reads_services {
+        let map = shared.cluster_map.clone();
+        instructions.push(Box::pin(super::instructions::announce_node(
+            map,
+            sensor.clone(),
+            outbound.clone(),
+        )));
         let feed = ServiceFeed::new(shared.exposure.clone(), sensor.clone());
         instructions.push(Box::pin(send_services(feed, outbound.clone())));
         filter.set_services(services);
