@@ -12,6 +12,8 @@ const BALANCER: &str = "10.0.8.2";
 struct Site {
     service: Service,
     pod: Pod,
+    /// A further pod without a log, and whether it is ready.
+    second_pod: Option<(Pod, bool)>,
     log: v1::PodLog,
     report: v1::PodLogs,
     responder: AgentStatus,
@@ -45,6 +47,7 @@ impl Site {
                 access_log: Some(AccessLog::Json),
                 ..Pod::default()
             },
+            second_pod: None,
             log: v1::PodLog {
                 pod: "edge/traefik-1".into(),
                 workload: "edge/traefik".into(),
@@ -75,6 +78,10 @@ impl Site {
     }
 
     fn states(&self) -> ServiceStates {
+        self.states_in(&self.map())
+    }
+
+    fn map(&self) -> ClusterMap {
         let mut map = ClusterMap::listed();
         let (addresses, pod_networks) = (vec![[10, 0, 0, 11].into()], vec!["10.244.1.0/24".parse().unwrap()]);
         map.add_node(Node { name: "node-1".into(), addresses, pod_networks });
@@ -86,12 +93,21 @@ impl Site {
         };
         map.add_pod(former.clone(), Timestamp::default());
         map.remove_pod(&former.name, Timestamp::from_secs(900));
-        let endpoints = vec![Endpoint { address: [10, 244, 1, 7].into(), pod: Some("traefik-1".into()) }];
+        let endpoint = |pod: &Pod, is_ready| Endpoint {
+            address: [10, 244, 1, 7].into(),
+            pod: Some(pod.name.name.clone()),
+            is_ready,
+        };
+        let mut endpoints = vec![endpoint(&self.pod, true)];
+        if let Some((pod, is_ready)) = &self.second_pod {
+            map.add_pod(pod.clone(), Timestamp::default());
+            endpoints.push(endpoint(pod, *is_ready));
+        }
         map.add_service(
             self.service.clone(),
             EndpointSlice { service: "traefik".into(), ports: vec![], endpoints },
         );
-        self.states_in(&map)
+        map
     }
 
     #[track_caller]
@@ -164,6 +180,21 @@ fn only_clients_of_its_own_ports_and_a_working_responder_protect_a_service() {
 }
 
 #[test]
+fn a_pod_without_a_log_leaves_its_service_unprotected_unless_it_is_new_or_gets_no_connections() {
+    let mut site = Site::with_clients();
+    let old = Pod { name: ObjectName::new("edge", "traefik-2"), node: "node-1".into(), ..Pod::default() };
+    let new = Pod { created_at: Timestamp::from_secs(990), ..old.clone() };
+
+    site.second_pod = Some((old.clone(), true));
+    site.expect(Protection::Unprotected, &["service.no_log"]);
+
+    for harmless in [(old, false), (new, true)] {
+        site.second_pod = Some(harmless);
+        site.expect(Protection::Protected, &[]);
+    }
+}
+
+#[test]
 fn the_policy_cluster_is_a_problem_only_where_it_hides_clients() {
     let mut site = Site::with_clients();
     site.service.is_local = false;
@@ -184,6 +215,7 @@ fn behind_a_balancer_it_is_protected_once_the_log_names_clients_and_the_proxy_en
     let mut site = Site::with_clients();
     site.add_check(BALANCER, true);
     site.expect(Protection::Unprotected, &["service.balancer"]);
+    assert!(site.states().services[0].remedy.contains("only if you run this workload yourself"));
 
     site.log.trusted = true;
     site.expect(Protection::NotYetSeen, &[]);
@@ -230,4 +262,26 @@ fn without_a_map_the_pod_is_named() {
     let found: Vec<_> =
         conditions.iter().map(|it| (it.named[0].as_str(), it.condition.name.as_str())).collect();
     assert_eq!(found, [("pods of edge/traefik", "service.hides_clients")]);
+}
+
+#[test]
+fn one_namespace_neither_displaces_the_problems_of_another_nor_fills_the_list() {
+    let mut site = Site::quiet();
+    site.pod.access_log = Some(AccessLog::Off);
+    let mut map = site.map();
+    let pod = Pod { name: ObjectName::new("a-tenant", "web"), node: "node-1".into(), ..Pod::default() };
+    map.add_pod(pod, Timestamp::default());
+    for number in 0..MAX_CONDITIONS {
+        let name = ObjectName::new("a-tenant", &format!("web-{number}"));
+        let endpoint = Endpoint { address: [10, 244, 1, 8].into(), pod: Some("web".into()), is_ready: true };
+        let slice = EndpointSlice { service: name.name.clone(), ports: vec![], endpoints: vec![endpoint] };
+        let external_addresses = (0..=u8::MAX).map(|last| [192, 0, 2, last].into()).collect();
+        map.add_service(Service { name, external_addresses, ..site.service.clone() }, slice);
+    }
+
+    let states = site.states_in(&map);
+
+    assert_eq!(states.conditions.len(), MAX_CONDITIONS);
+    assert_eq!(states.conditions[1].named, ["Service edge/traefik"]);
+    assert_eq!(states.services.iter().map(|it| it.addresses.len()).max(), Some(MAX_IN_ROW));
 }
