@@ -1,7 +1,7 @@
 //! Keeps the map of the Kubernetes cluster up to date, and reports when that fails.
 
 use crate::{enforcement::agents::Components, exposure::Exposure};
-use netguard_cluster::wall_clock::now;
+use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{alert::Problem, shard::NodeId, time::Timestamp};
 use netguard_daemon::ticks;
 use netguard_kubernetes::ClusterMap;
@@ -9,12 +9,24 @@ use netguard_proto::convert::Condition;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
 
+/// The version of the ledger from which all coordinators know pods, Services and logins.
+pub(crate) const FIRST_VERSION: u16 = 8;
 const UNREACHABLE: &str = "kubernetes.unreachable";
 const TOO_MANY_ENDPOINTS: &str = "kubernetes.too_many_endpoints";
 /// How long the API server may fail before that is a problem. Its restart takes less.
 const TOLERATED_FOR: Duration = Duration::from_secs(45);
 /// A condition that is not reported again ends after 15 s.
 const CHECK_EVERY: Duration = Duration::from_secs(10);
+
+/// Starts a task once the ledger has [`FIRST_VERSION`]. An older coordinator would take a sensor's evidence about a
+/// Service's address for foreign, and ignore that sensor.
+pub(crate) async fn after_upgrade(consensus: Consensus, task: impl Future<Output = ()>) {
+    let mut applied = consensus.applied();
+    if applied.wait_for(|_| consensus.ledger().version() >= FIRST_VERSION).await.is_err() {
+        return;
+    }
+    task.await;
+}
 
 /// Reports while the map is out of date. Never returns.
 pub(crate) async fn report_faults(map: watch::Receiver<ClusterMap>, components: Components, node: NodeId) {

@@ -9,7 +9,7 @@ use netguard_cluster::{
 };
 use netguard_core::identity::Role;
 use netguard_kubernetes::login::LoginError;
-use netguard_ledger::{EnrolmentRefusal, Refusal};
+use netguard_ledger::{EnrolmentRefusal, Refusal, stored::NeedsUpgrade};
 use tonic::Status;
 
 /// Why an enrolment was refused. The text is for the log.
@@ -41,6 +41,8 @@ pub(super) enum EnrolmentError {
     #[error(transparent)]
     Login(#[from] LoginError),
     #[error(transparent)]
+    NeedsUpgrade(#[from] NeedsUpgrade),
+    #[error(transparent)]
     Propose(#[from] ProposeError),
     #[error(transparent)]
     Authority(#[from] AuthorityError),
@@ -65,7 +67,7 @@ impl EnrolmentError {
             | Self::Propose(_)
             | Self::Rotation => "unavailable",
             Self::Review(_) => "service_account",
-            Self::Login(_) => "login",
+            Self::Login(_) | Self::NeedsUpgrade(_) => "login",
             Self::Authority(_) | Self::Unexpected => "internal",
         }
     }
@@ -90,6 +92,7 @@ impl EnrolmentError {
             | Self::Review(_)
             | Self::Login(LoginError::Api(_))
             | Self::Propose(_)
+            | Self::NeedsUpgrade(_)
             | Self::Authority(_)
             | Self::Rotation
             | Self::Unexpected => None,
@@ -121,6 +124,7 @@ impl EnrolmentError {
             }
             Self::Review(error) => Status::permission_denied(error.to_string()),
             Self::Login(error) => Status::permission_denied(error.to_string()),
+            Self::NeedsUpgrade(error) => Status::failed_precondition(error.to_string()),
             Self::Propose(error) => propose_status(error),
             Self::Rotation => Status::unavailable(format!("{self}: try again in a moment")),
             Self::Authority(_) | Self::Unexpected => {

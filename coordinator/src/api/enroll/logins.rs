@@ -1,11 +1,12 @@
 //! Issues short-lived certificates to Kubernetes users, with the role that RBAC gives them.
 
 use super::{EnrolmentError, EnrolmentService};
+use crate::cluster_map::FIRST_VERSION;
 use netguard_cluster::authority::public_key_of;
 use netguard_core::{identity::SpiffeId, time::Timestamp};
 use netguard_daemon::clock;
 use netguard_kubernetes::login::{CERTIFICATE_LIFETIME, Secret, Signer};
-use netguard_ledger::{Actor, Command};
+use netguard_ledger::{Actor, Command, stored::NeedsUpgrade};
 use netguard_proto::v1::EnrollResponse;
 use time::OffsetDateTime;
 
@@ -16,6 +17,10 @@ impl EnrolmentService {
         secret: &Secret,
         csr: &[u8],
     ) -> Result<(SpiffeId, EnrollResponse), EnrolmentError> {
+        // An older coordinator would renew the certificate without a review by RBAC.
+        if self.consensus.ledger().version() < FIRST_VERSION {
+            return Err(NeedsUpgrade("a login").into());
+        }
         let key = public_key_of(csr)?;
         let login = signer.review(secret, csr, Timestamp::from(clock::now())).await?;
         let identity = SpiffeId { cluster: self.node.cluster.clone(), role: login.role, id: login.name };

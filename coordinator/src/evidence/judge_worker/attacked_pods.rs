@@ -1,12 +1,10 @@
 //! Names the pods that have served an attacker, by the addresses that their logs have.
 
+use crate::cluster_map::FIRST_VERSION;
 use netguard_daemon::telemetry::LateSpan;
 use netguard_judge::Proposal;
 use netguard_kubernetes::{ClusterMap, ObjectName, Pod};
 use std::{collections::BTreeSet, sync::Arc};
-
-/// The first version of the ledger that has `attacked_pods`.
-const STORES_PODS: u16 = 8;
 
 /// Returns the attacked pods that the map knows, the latest one first.
 pub(super) fn find(proposal: &Proposal, map: &ClusterMap) -> Vec<Arc<Pod>> {
@@ -23,7 +21,7 @@ pub(super) fn name_in_proposal(pods: &[Arc<Pod>], proposal: &mut Proposal, ledge
     };
     let behaviour = proposal.behaviour.get_or_insert_default();
     behaviour.workloads = distinct(workload_of);
-    if ledger_version >= STORES_PODS {
+    if ledger_version >= FIRST_VERSION {
         behaviour.attacked_pods = distinct(|pod| pod.name.to_string());
     }
 }

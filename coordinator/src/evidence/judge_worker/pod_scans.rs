@@ -3,7 +3,7 @@
 //! Invariant: a sensor can have only the pods of its own node blocked.
 
 use super::proposals::ProposalQueue;
-use crate::{evidence::pod_blocks, pipeline_metrics::PipelineMetrics};
+use crate::{cluster_map::FIRST_VERSION, evidence::pod_blocks, pipeline_metrics::PipelineMetrics};
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
     decision::{Decision, Detection, Origin, Proof, Score, Target, Verb},
@@ -36,8 +36,6 @@ use tokio_util::sync::CancellationToken;
 const MAX_IN_PROGRESS: usize = 256;
 /// How long the kubelet may take to publish the address of a pod that scans from its start.
 const PUBLISHED_WITHIN: Duration = Duration::from_secs(10);
-/// The first version of the ledger that keeps the block of a pod out of the escalating block times.
-const FIRST_VERSION: u16 = 8;
 
 /// A scan from a pod, as the sensor of its node has reported it.
 #[derive(Debug)]

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     caller::Caller,
+    cluster_map::after_upgrade,
     enforcement::agents::ConnectingAgent,
     evidence::{
         flow_summaries::{ByteBudget, FlowSummaries},
@@ -129,13 +130,11 @@ pub(super) async fn open_session(
     }
     if is_sensor && reads_services {
         let map = shared.cluster_map.clone();
-        instructions.push(Box::pin(super::instructions::announce_node(
-            map,
-            sensor.clone(),
-            outbound.clone(),
-        )));
+        let of_node = super::instructions::announce_node(map, sensor.clone(), outbound.clone());
+        instructions.push(Box::pin(after_upgrade(shared.consensus.clone(), of_node)));
         let feed = ServiceFeed::new(shared.exposure.clone(), sensor.clone());
-        instructions.push(Box::pin(send_services(feed, outbound.clone())));
+        let of_services = send_services(feed, outbound.clone());
+        instructions.push(Box::pin(after_upgrade(shared.consensus.clone(), of_services)));
         filter.set_services(services);
     }
     let own = ReportedNetworks {
