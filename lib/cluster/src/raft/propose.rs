@@ -105,7 +105,11 @@ impl Consensus {
         let span = commit_span(&request, self.inner.node_id);
         if !span.is_none() {
             // The spans of applying the command, on every node, are children of the commit's span.
-            request.trace = TraceParent::parse(&traceparent_of(&span));
+            // Without a tracer, the span has no context, and the request keeps its own.
+            let own = TraceParent::parse(&traceparent_of(&span));
+            if !own.is_empty() {
+                request.trace = own;
+            }
         }
         let written = timeout(wait, self.inner.writer.write(request)).instrument(span.clone()).await;
         match written {
