@@ -24,6 +24,9 @@ const RENDERED_FILES: &[&str] =
     &["k8s/netguard.yaml", "k8s/netguard-ha.yaml", "helm/netguard/ci/golden/everything.yaml"];
 /// Variables that Kubernetes inserts into others.
 const KUBERNETES_VARIABLES: &[&str] = &["POD_NAME", "HOST_IP"];
+/// The variables from which telemetry takes the `k8s.*` attributes.
+const POD_VARIABLES: &[&str] =
+    &["NETGUARD_POD_NAME", "NETGUARD_POD_NAMESPACE", "NETGUARD_POD_UID", "NETGUARD_NODE_NAME"];
 /// The variable that ci/everything.yaml adds to each component.
 const USERS_VARIABLE: &str = "TZ";
 
@@ -86,7 +89,8 @@ fn every_container_has_valid_arguments_and_variables() {
             for container in list(&pod["initContainers"]).iter().chain(list(&pod["containers"])) {
                 let command_line = [strings(&container["command"]), strings(&container["args"])].concat();
                 let parser = parser(command_line[0]);
-                let mut known = KUBERNETES_VARIABLES.iter().map(|&name| name.to_owned()).collect();
+                let mut known =
+                    KUBERNETES_VARIABLES.iter().chain(POD_VARIABLES).map(|&name| name.to_owned()).collect();
                 variables(&parser, &mut known);
                 // Variables for commands that people run in a pod.
                 variables(&netguard_admin::Cli::command(), &mut known);

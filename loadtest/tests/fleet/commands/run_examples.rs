@@ -54,9 +54,11 @@ const ENDLESS: [&str; 2] = ["netguard-admin top", "netguard-admin watch"];
 /// These commands need a dead coordinator and a new one, a relay, an alert, or a witness of the audit trail.
 /// `an_owner_replaces_a_dead_coordinator_in_one_step` and the tests of the relay, the ledger and the audit trail
 /// cover them.
-const TESTED_ELSEWHERE: [&str; 27] = [
-    // `login` and `logout` need Kubernetes, and `make kube-test` runs them.
+const TESTED_ELSEWHERE: [&str; 29] = [
+    // These need Kubernetes, and `make kube-test` runs them.
     "netguard-admin log",
+    "netguard-admin proxy-config traefik --kubernetes",
+    "netguard-admin proxy-config traefik --helm-values",
     // This needs a second machine with sshd.
     "netguard-admin token create | ssh ",
     // Only `netguard` has these options, and `make servers-test` runs them.
