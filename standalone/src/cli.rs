@@ -46,8 +46,10 @@ pub(crate) fn main(mut arguments: Vec<OsString>) -> ExitCode {
     match command {
         Command::Run(mut run) => {
             // A container, and a host without the package, have no other step of an upgrade.
+            let upgrade_settings =
+                if run.self_test.is_requested() { old_settings::announce } else { old_settings::convert };
             if run.config.is_none()
-                && let Err(error) = old_settings::convert()
+                && let Err(error) = upgrade_settings()
             {
                 return program::report("netguard", Err(error));
             }

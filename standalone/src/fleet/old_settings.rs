@@ -37,6 +37,16 @@ pub(crate) fn convert() -> anyhow::Result<()> {
     rename_settings(&host.role_file(Role::Responder))
 }
 
+/// Says that a test, which changes nothing, leaves out the settings that are not converted yet.
+pub(crate) fn announce() -> anyhow::Result<()> {
+    let mut host = Host::at(None);
+    let former = host.settings_dir.join(HOST_FILE);
+    if former.exists() && host.has_read_former_file()? {
+        remark!("{} is not tested: the next start moves its settings into {FILE}.", former.display());
+    }
+    Ok(())
+}
+
 impl Host {
     /// A host that was set up role by role has never read `standalone.yaml`, so its settings must not take effect now.
     fn has_read_former_file(&mut self) -> anyhow::Result<bool> {
@@ -62,7 +72,11 @@ fn merge(former: &Path) -> anyhow::Result<()> {
     layers::merge(&mut settings, Sources::of_file(file.clone()).read()?);
     rewrite(&file, &serde_norway::to_string(&settings)?, former)?;
     fs::rename(former, former.with_extension(KEPT))?;
-    remark!("The settings of {} are now in {}.", former.display(), file.display());
+    remark!(
+        "The settings of {} are now in {}. The original ends with .{KEPT}.",
+        former.display(),
+        file.display()
+    );
     Ok(())
 }
 
