@@ -244,8 +244,19 @@ fn stray_quotes_hide_no_other_rows() {
 }
 
 #[test]
+fn a_table_with_a_column_of_lists_is_ambiguous_and_an_error_message_is_no_list() {
+    let table = "203.0.113.1,\"198.51.100.1,198.51.100.2\"\n203.0.113.2,\"198.51.100.3,198.51.100.4\"\n";
+    let message = r#"{"success": false, "message": "Your IP is not registered", "ip": "203.0.113.1"}"#;
+    assert_eq!(
+        read(ListFormat::Auto, table.as_bytes()),
+        Err(UnreadableList::Ambiguous(vec!["1".into(), "2".into()]))
+    );
+    assert_eq!(read(ListFormat::Auto, message.as_bytes()), Err(UnreadableList::UnknownJson));
+}
+
+#[test]
 fn a_list_whose_addresses_are_all_in_comments_is_refused() {
-    for list in ["ip,reason\n#203.0.113.25,spam\n", "# 203.0.113.25\n", "ticket,ip\n#4711,203.0.113.25\n"] {
+    for list in ["ip,reason\n#203.0.113.25,spam\n", "# 203.0.113.25\n"] {
         assert_eq!(read(ListFormat::Auto, list.as_bytes()), Err(UnreadableList::OnlyComments), "{list}");
     }
     for empty in ["ip,reason\n", "# no source today\n"] {

@@ -141,7 +141,8 @@ impl Walk<'_> {
                 _ => read_pulse(self.reader, &object),
             };
         }
-        let has_error = !matches!(object.get("error").0, "" | "null" | "false" | "0" | "\"\"");
+        let has_error = !matches!(object.get("error").0, "" | "null" | "false" | "0" | "\"\"")
+            || object.get("success").0 == "false";
         let record = object.record(self.reader, None);
         // The URL beside a message is that of a login page, or of the request that failed.
         let is_link = object.has("message") && record.subject() == Some(Role::Url);

@@ -109,9 +109,13 @@ impl Sample {
         self.cells(column).filter(|cell| is(cell)).count() * 2 > self.rows.len()
     }
 
-    /// Returns the columns in which most rows have an entry.
+    /// Returns the columns in which most rows have an entry, or several.
     fn candidates(&self) -> Vec<usize> {
-        (0..self.width()).filter(|column| self.is_mostly(*column, value::is_entry)).collect()
+        let is_list = |cell: &str| cell.contains(',') && cell.split(',').all(|it| value::is_entry(it.trim()));
+        let has_lists = |column| self.separator != ' ' && self.is_mostly(column, is_list);
+        (0..self.width())
+            .filter(|column| self.is_mostly(*column, value::is_entry) || has_lists(*column))
+            .collect()
     }
 
     /// Returns whether the lines have one of the forms of the format `text`, in which a separator makes no columns.
