@@ -20,7 +20,7 @@ trace = Path(trace_file).read_bytes()
 trace_id = json.loads(trace)["data"][0]["traceID"]
 
 
-def fetch(path):
+def fetch(path: str) -> tuple[str, bytes]:
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(JAEGER + path) as answer:
         return answer.headers["Content-Type"], answer.read()
 
@@ -28,7 +28,7 @@ def fetch(path):
 class Pages(BaseHTTPRequestHandler):
     """Answers the request for the trace, and passes all others to Jaeger."""
 
-    def do_GET(self):
+    def do_GET(self) -> None:
         kind, body = ("application/json", trace) if self.path.startswith("/api/traces/") else fetch(self.path)
         if kind.startswith("text/html"):
             body += WITHOUT_ICONS
@@ -37,15 +37,16 @@ class Pages(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    def log_message(self, *_):
+    def log_message(self, format: str, *args: object) -> None:
         pass
 
 
-def wait_for_jaeger():
+def wait_for_jaeger() -> None:
     deadline = time.monotonic() + START_SECONDS
     while True:
         try:
-            return fetch("/")
+            fetch("/")
+            return
         except OSError:
             if time.monotonic() > deadline:
                 raise

@@ -41,7 +41,7 @@ def call(method: str, path: str, body: dict[str, Any]) -> None:
 def create(number: int) -> None:
     """Creates a pod of a usual size, which is 9 KiB with what the API server adds."""
     probe = {"httpGet": {"path": "/healthz", "port": 8080}}
-    container = {
+    container: dict[str, Any] = {
         "image": "registry.example/shop/web:1.2.3",
         "env": [{"name": f"SETTING_{index}", "value": f"value-{index}"} for index in range(15)],
         "resources": {"requests": {"cpu": "100m", "memory": "128Mi"}},
