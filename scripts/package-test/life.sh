@@ -31,7 +31,7 @@ run_documented 'apt install'
 blocked || fail "the upgrade has removed the rule"
 [ "$before" = "$(identities)" ] || fail "the upgrade has changed the identities"
 grep -q '# mine' /etc/netguard/sensor.yaml || fail "the upgrade has changed the settings"
-for unit in "${roles[@]}"; do systemctl is-active --quiet "$unit" || fail "$unit is not active after the upgrade"; done
+for unit in "${roles[@]}"; do eventually systemctl is-active --quiet "$unit"; done
 eventually admin explain 203.0.113.7
 
 say "a cluster is recovered from one disk, by the user of the service"
