@@ -25,5 +25,5 @@ metrics: 127.0.0.1:9449
 #telemetry:
 #  log: info
 #  log_format: json                       # text
-#  otlp_endpoint: http://127.0.0.1:4317   # traces; docs: /usr/share/doc/netguard/tracing.md
+#  otlp_endpoint: http://127.0.0.1:4317   # traces; docs: /usr/share/doc/netguard/reference/operations.md
 #  sample: 0.001                          # share of the traces without a decision

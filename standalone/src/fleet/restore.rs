@@ -25,11 +25,7 @@ use netguard_cluster::{
 use netguard_coordinator::{backups::read_channels, single_host};
 use netguard_core::{identity::Role, policy::Mode};
 use netguard_daemon::{config::layers::entries, remark, say};
-use std::{
-    ffi::OsString,
-    fs,
-    path::PathBuf,
-};
+use std::{ffi::OsString, fs, path::PathBuf};
 
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
