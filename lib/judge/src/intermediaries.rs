@@ -39,7 +39,7 @@ pub enum Exemption {
 pub trait FleetHosts: Debug + Send + Sync {
     fn has_host_within(&self, prefix: Prefix) -> bool;
 
-    /// Whether this is the address of a Kubernetes node whose sensor tells its own traffic from that of its pods.
+    /// Whether this is the address of a Kubernetes node whose sensor separates its own traffic from that of its pods.
     fn is_watched_node(&self, _address: IpAddr) -> bool {
         false
     }

@@ -107,7 +107,7 @@ impl PodScans {
             return;
         }
         let is_first = !std::mem::replace(&mut attempt.is_answered, true);
-        // ARP is answered to whoever has asked, under any address, and says nothing about a service.
+        // A reply to ARP goes to the requester under any address, and says nothing about a service.
         if key.endpoint.protocol == Protocol::ARP {
             return;
         }

@@ -40,7 +40,7 @@ pub struct Signer {
     reviews: Api<SubjectAccessReview>,
 }
 
-/// A user to whom RBAC gives a role.
+/// A user with a role from RBAC.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Login {
     /// The name in Kubernetes.
