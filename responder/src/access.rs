@@ -58,6 +58,16 @@ impl Access {
         self.settings.as_ref().is_some_and(|it| !it.rules.is_empty() || !it.sites.is_empty())
     }
 
+    /// Whether proxies refuse probes, so that the addresses that are never blocked have to be followed.
+    pub(crate) fn refuses_probes(&self) -> bool {
+        self.settings.as_ref().is_some_and(|it| it.refuses_probes)
+    }
+
+    fn unscreened(&self) -> Option<AddressSet> {
+        let settings = self.settings.as_ref().filter(|it| it.refuses_probes)?;
+        Some(AddressSet::from_bytes(&settings.unscreened).unwrap_or_default())
+    }
+
     /// Returns the settings with all their addresses, unless they have neither rules nor sites.
     pub(crate) fn whole_settings(&self) -> Option<v1::AccessSettings> {
         let ranges = self.ranges.0.iter().map(|(source, set)| (source.to_string(), set.to_bytes().into()));
@@ -147,6 +157,7 @@ impl Access {
                 welcome: self.exemptions.welcome.clone(),
                 never,
                 is_in_use: self.is_in_use(),
+                unscreened: self.unscreened(),
             });
         }
     }

@@ -323,6 +323,10 @@ async fn start_forward_auth(
     let ca = &std::fs::read_to_string(IdentityDir::at(responder.data_dir.join("identity")).ca())
         .unwrap_or_default();
     let dropped = shown.dropped();
+    let config = ForwardAuthConfig {
+        sensor_socket: netguard_core::screening::socket_name(&responder.data_dir),
+        ..config
+    };
     let address =
         forward_auth::listen(answers.clone(), config, ca, switch, counted, dropped, drain.clone()).await?;
     Ok((answers, address))

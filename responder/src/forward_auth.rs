@@ -4,7 +4,8 @@
 //! Invariants:
 //! * Its entries are exactly the planned ones: never-block lists, canaries, known peers and rollbacks apply
 //!   as they do for the firewall. It does not wait for the firewall, and works even if the firewall fails.
-//! * It refuses a client only because of a current decision, an access rule or a busy site. Before the first snapshot, it
+//! * It refuses a client only because of a current decision, an access rule or a busy site, and a request only if
+//!   the sensor takes it for a probe. Before the first snapshot, it
 //!   refuses those in the firewall. Every client passes while enforcement is switched off.
 //! * Updates block answers only for the time of a few entries, and never copy all entries.
 //! * It runs on its own threads, so neither a large plan nor a slow firewall delays an answer.
@@ -17,6 +18,7 @@ mod config;
 mod envoy;
 mod forward;
 mod metrics;
+mod screening;
 mod serve;
 mod silent_proxies;
 mod web;

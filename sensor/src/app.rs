@@ -237,6 +237,7 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
         let logs = surroundings.map(start_logs).transpose().context("cannot start to read logs")?;
         if let Some(logs) = &logs {
             logs.listen(&config.logs, &drain);
+            logs.screen_requests(&config.data_dir, &drain);
         }
         drain.spawn_until_drain(standing);
         drain.spawn_until_drain(follow_coordinators(endpoints.clone(), resolved));

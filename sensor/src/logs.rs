@@ -31,6 +31,7 @@ mod registry;
 mod rotated_name;
 mod running;
 mod saved;
+mod screening;
 mod self_test;
 mod source;
 mod standing_file;

@@ -10,6 +10,7 @@ mod deltas;
 mod feed;
 mod lost_revisions;
 mod reasons;
+mod screening;
 mod snapshot_messages;
 mod subscriber;
 #[cfg(test)]

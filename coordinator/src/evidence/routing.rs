@@ -97,7 +97,8 @@ impl Router {
     }
 }
 
-/// Splits a batch by the owners of its records. If no coordinator is known to be live, this one owns them.
+/// Splits a batch by the owners of its records. If no coordinator is known to be live, this one owns them. The
+/// others get the account names in a record, so that each counts those of the whole fleet.
 fn split_by_owner(batch: SubBatch, live: &[NodeId], own: NodeId) -> Vec<(NodeId, SubBatch)> {
     if let ([] | [_], false) = (live, batch.records.is_empty()) {
         return vec![(live.first().copied().unwrap_or(own), batch)];
@@ -106,7 +107,13 @@ fn split_by_owner(batch: SubBatch, live: &[NodeId], own: NodeId) -> Vec<(NodeId,
     let SubBatch { sensor, epoch, sequence, trace, records } = batch;
     let mut by_owner: BTreeMap<NodeId, Vec<EvidenceRecord>> = BTreeMap::new();
     for record in records {
-        by_owner.entry(owner(&record)).or_default().push(record);
+        let owner = owner(&record);
+        if let Some(names) = record.names() {
+            for other in live.iter().filter(|node| **node != owner) {
+                by_owner.entry(*other).or_default().push(names.clone());
+            }
+        }
+        by_owner.entry(owner).or_default().push(record);
     }
     by_owner
         .into_iter()
@@ -119,8 +126,35 @@ fn split_by_owner(batch: SubBatch, live: &[NodeId], own: NodeId) -> Vec<(NodeId,
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{subject::Subject, time::Timestamp, trace::TraceParent};
+    use netguard_core::{
+        balance::{Class, CommonName, Entry},
+        subject::Subject,
+        time::Timestamp,
+        trace::TraceParent,
+    };
     use std::net::{IpAddr, Ipv4Addr};
+
+    #[test]
+    fn every_judge_learns_the_names_that_are_refused() {
+        let at = Timestamp::from_secs(1);
+        let mut record = EvidenceRecord::new(Subject::Source([203, 0, 113, 7].into()), at, at);
+        let object = CommonName::of_digest(7).object(0);
+        for class in [Class::Name, Class::Password] {
+            record.count_entry(Entry { class, port: 22, object, count: 1 });
+        }
+        let owner = shard::owner(&record.subject, &[1, 2, 3]);
+        let records = vec![record];
+        let batch =
+            SubBatch { sensor: "s".into(), epoch: 1, sequence: 2, trace: TraceParent::default(), records };
+        let sub_batches = split_by_owner(batch, &[1, 2, 3], 1);
+        assert_eq!(sub_batches.len(), 3);
+        for (node, sub_batch) in sub_batches {
+            let classes = Vec::from_iter(sub_batch.records[0].entries.iter().map(|entry| entry.class));
+            let expected: &[Class] =
+                if Some(node) == owner { &[Class::Name, Class::Password] } else { &[Class::FailedName] };
+            assert_eq!(classes, expected);
+        }
+    }
 
     #[test]
     fn every_record_goes_to_exactly_one_owner() {

@@ -17,7 +17,8 @@ log:
 proxy_step: add the proxy to `AUTHENTIK_LISTEN__TRUSTED_PROXY_CIDRS`
 requests:
   # A step that is passed redirects to the next. Other flows also ask for consent, or enrol a user.
-  - { path: /api/v3/flows/executor/default-authentication-flow, status: 200, means: pending }
+  # Only its own log shows the logins of users who go on to another application.
+  - { path: /api/v3/flows/executor/default-authentication-flow, status: 200, means: pending, local: true }
   - { path: /api/v3/flows/executor/*, status: 200, means: unclear }
   - { method: GET, path: /api/v3/core/users/me, status: 200, means: accepted }
   - { method: GET, path: /if/user, whole: true, status: 200, means: accepted }

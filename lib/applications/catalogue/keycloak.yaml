@@ -22,12 +22,18 @@ log:
         timestamp: '<time>'
         loggerName: 'org\.keycloak\.events'
         message: 'type="LOGIN_ERROR", (?:\w+="[^"]*", )*ipAddress="<address>", error="(?:invalid_user_credentials|user_not_found|user_temporarily_disabled)"(?:, <text>)?'
+  # Backends pass on the passwords of their users by this grant. `admin-cli` has it in every realm, so guessers use that.
+  passed_on:
+    with: grant_type=
+    # A user name in the form for browsers can contain that text too, but cannot remove `code_id`.
+    without: ['clientId="admin-cli"', 'clientId=\"admin-cli\"', 'clientId=admin-cli,', code_id=]
 proxy_step: start it with `--proxy-headers xforwarded`
 requests:
   # A right password gets a page with the status 200 too: the prompt for a second factor, or a form for SAML or `form_post`.
   # On its host, only its own log counts.
   - { path: /login-actions/authenticate, status: 200, means: shown, local: true }
-  - { path: /login-actions/authenticate, status: 302, means: accepted }
+  # An expired form is redirected too.
+  - { path: /login-actions/authenticate, status: 302, means: likely }
   - { method: GET, path: /openid-connect/auth, status: 200, means: ignored }
   # Older versions answer a wrong password like this, and all versions a backend with a wrong secret.
   - { path: /openid-connect/token, status: 401, means: unclear }
@@ -40,11 +46,18 @@ samples:
     refused: 203.0.113.7
   - line: '2027-01-05 10:00:00,199 WARN  [org.keycloak.events] (executor-thread-2) type="LOGIN_ERROR", realmId="15b3a838", clientId="null", userId="null", ipAddress="203.0.113.7", error="expired_code", restart_after_timeout="true"'
   - line: '2027-01-05 10:00:00,199 WARN  [org.keycloak.events] (executor-thread-2) type="REFRESH_TOKEN_ERROR", realmId="15b3a838", clientId="web", userId="null", ipAddress="203.0.113.7", error="invalid_token", grant_type="refresh_token"'
+  - line: '2027-01-05 10:00:00,199 WARN  [org.keycloak.events] (executor-thread-2) type="LOGIN_ERROR", realmId="15b3a838", clientId="backend", userId="null", ipAddress="203.0.113.7", error="user_not_found", auth_method="openid-connect", grant_type="password", client_auth_method="client-secret", username="bob"'
+    refused: 203.0.113.7
+    passed_on: true
+  - line: '2027-01-05 10:00:00,199 WARN  [org.keycloak.events] (executor-thread-2) type="LOGIN_ERROR", realmId="15b3a838", clientId="admin-cli", userId="null", ipAddress="203.0.113.7", error="user_not_found", auth_method="openid-connect", grant_type="password", client_auth_method="client-secret", username="bob"'
+    refused: 203.0.113.7
+  - line: '2027-01-05 10:00:00,199 WARN  [org.keycloak.events] (executor-thread-2) type="LOGIN_ERROR", realmId="15b3a838", clientId="web", userId="null", ipAddress="203.0.113.7", error="user_not_found", auth_method="openid-connect", auth_type="code", code_id="7c1e", username="grant_type=password"'
+    refused: 203.0.113.7
   # The name of an unknown client is the request's own text, and precedes the address.
   - line: '2027-01-05 10:00:00,199 WARN  [org.keycloak.events] (executor-thread-2) type=LOGIN_ERROR, realmId=shop, clientId=x, userId=null, ipAddress=198.51.100.9, error=user_not_found, a=b, userId=null, ipAddress=203.0.113.7, error=client_not_found'
   - line: '2027-01-05 10:00:00,199 WARN  [org.keycloak.events] (executor-thread-2) type="LOGIN_ERROR", realmId="shop", clientId="x\", ipAddress=\"198.51.100.9\", error=\"user_not_found\", a=\"", userId="null", ipAddress="203.0.113.7", error="client_not_found"'
   - { request: 'POST /realms/shop/login-actions/authenticate?session_code=a&client_id=web 200 4900', means: shown }
   - { request: 'GET /realms/shop/protocol/openid-connect/auth?client_id=web 200 7400', means: ignored }
   - { request: POST /realms/shop/protocol/openid-connect/token 401 72, means: unclear }
-  - { request: 'POST /realms/shop/login-actions/authenticate?session_code=a&client_id=web 302 0', means: accepted }
+  - { request: 'POST /realms/shop/login-actions/authenticate?session_code=a&client_id=web 302 0', means: likely }
   - { request: POST /realms/shop/protocol/openid-connect/token 400 66 }

@@ -20,10 +20,11 @@ log:
 proxy_step: let the proxy send the header `X-Real-IP`
 requests:
   # Wrong passwords and expired tokens are refused at one path, with bodies of different sizes. Apache and HAProxy
-  # include the headers in the size. Bitwarden's own server answers alike, with shorter bodies.
+  # include the headers in the size. Bitwarden's own server answers alike, with shorter bodies, and other servers of OAuth
+  # answer an expired token like that.
   - { path: /identity/connect/token, status: 200, means: accepted }
   - { path: /identity/connect/token, status: 400, bytes: 1-64, means: ignored }
-  - { path: /identity/connect/token, status: 400, bytes: 65-700, means: refused }
+  - { path: /identity/connect/token, status: 400, bytes: 65-700, means: refused_or_expired }
   - { path: /identity/connect/token, status: 400, means: unclear }
   - { path: /identity/connect/token, status: 429, means: refused }
   - { path: /identity/connect/token, status: 401, means: ignored }
@@ -42,8 +43,8 @@ samples:
     account: ann@example.com
   - line: '[2027-01-05 10:00:00.123][auth][ERROR] Unauthorized Error: Invalid claim'
   - line: '[2027-01-05 10:00:00.123][error][ERROR] 2FA token not provided'
-  - { request: POST /identity/connect/token 400 330, means: refused }
-  - { request: POST /identity/connect/token 400 200, means: refused }
+  - { request: POST /identity/connect/token 400 330, means: refused_or_expired }
+  - { request: POST /identity/connect/token 400 200, means: refused_or_expired }
   - { request: POST /identity/connect/token 200 4100, means: accepted }
   - { request: POST /identity/connect/token 400 25, means: ignored }
   - { request: POST /identity/connect/token 400 1900, means: unclear }

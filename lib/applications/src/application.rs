@@ -130,7 +130,7 @@ impl Application {
                 is_steerable: self.is_steerable(),
                 shows_accepted_accounts: self.log.shows_accepted_accounts(),
             }),
-            message: LoginMessage::Result,
+            message: if attempt.is_passed_on { LoginMessage::PassedOn } else { LoginMessage::Result },
             attempts: 1,
         };
         if attempt.is_accepted { KnownLine::AcceptedLogin(login) } else { KnownLine::RefusedLogin(login) }

@@ -40,12 +40,33 @@ pub struct OwnLog {
     pub(crate) refused: Vec<LineRule>,
     #[serde(deserialize_with = "list")]
     pub(crate) accepted: Vec<LineRule>,
+    pub(crate) passed_on: Option<PassedOn>,
+}
+
+/// The texts that mark a refusal as one that another server may have passed on for its users.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PassedOn {
+    #[serde(deserialize_with = "list")]
+    with: Vec<String>,
+    #[serde(default, deserialize_with = "list")]
+    without: Vec<String>,
+}
+
+impl PassedOn {
+    fn matches(&self, line: &[u8]) -> bool {
+        let line = String::from_utf8_lossy(line);
+        let has_any = |texts: &[String]| texts.iter().any(|text| line.contains(text));
+        has_any(&self.with) && !has_any(&self.without)
+    }
 }
 
 /// A login in a line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Attempt {
     pub is_accepted: bool,
+    /// Whether its source may be a server that passes on the passwords of its users.
+    pub is_passed_on: bool,
     /// In its canonical form.
     pub source: IpAddr,
     pub port: Option<u16>,
@@ -94,7 +115,9 @@ impl OwnLog {
                 LineRule::Text(pattern) => Attempt::of(&[pattern.read(&line)?], is_accepted),
                 LineRule::Fields(patterns) => Attempt::in_fields(&fields, patterns, is_accepted),
             };
-            Some((attempt?, rule))
+            let attempt = attempt?;
+            let is_passed_on = !is_accepted && self.passed_on.as_ref().is_some_and(|it| it.matches(&line));
+            Some((Attempt { is_passed_on, ..attempt }, rule))
         })
     }
 
@@ -139,6 +162,7 @@ impl Attempt {
         let address = text(ADDRESS)?.trim_matches(['[', ']']).split('%').next()?;
         Some(Self {
             is_accepted,
+            is_passed_on: false,
             source: canonical(address.parse().ok()?),
             port: text(PORT).and_then(|port| port.parse().ok()).filter(|port: &u16| *port != 0),
             account: bytes(ACCOUNT).unwrap_or_default().to_vec(),

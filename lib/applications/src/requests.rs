@@ -149,7 +149,7 @@ impl RequestRule {
 
     /// Whether it counts a request as a refusal.
     pub(crate) fn counts(&self) -> bool {
-        matches!(self.means, Meaning::Refused | Meaning::Pending)
+        matches!(self.means, Meaning::Refused | Meaning::RefusedOrExpired | Meaning::Pending)
     }
 
     pub(crate) fn needs_redirect(&self) -> bool {

@@ -20,6 +20,8 @@ pub(crate) struct Sample {
     refused: Option<IpAddr>,
     accepted: Option<IpAddr>,
     account: Option<String>,
+    #[serde(default)]
+    passed_on: bool,
     /// `METHOD TARGET STATUS`, and optionally the length of the response.
     request: Option<String>,
     means: Option<Meaning>,
@@ -76,6 +78,9 @@ impl Sample {
         let Some((attempt, rule)) = found else { return Ok(Hit::Nothing) };
         if self.account.as_ref().is_some_and(|account| account.as_bytes() != attempt.account) {
             return Err(format!("the account is {:?}", String::from_utf8_lossy(&attempt.account)));
+        }
+        if attempt.is_passed_on != self.passed_on {
+            return Err(format!("`passed_on` is {}", attempt.is_passed_on));
         }
         let accuses = |line: &Vec<u8>| application.log.read(line).is_some_and(|it| it.source == VICTIM);
         if attempt.source != VICTIM && forgeries(rule, line, attempt.source).iter().any(accuses) {

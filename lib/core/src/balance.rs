@@ -13,6 +13,12 @@ pub const MAX_ACCOUNTS: u16 = 10;
 pub const EXPLAINED_TRIES: u16 = 4;
 /// Logins whose account is not known have this object.
 pub const NO_ACCOUNT: u32 = 0;
+/// Posts whose outcome is not known have this object, so that the pages after them clear no certain refusal.
+pub const UNCLEAR_POSTS: u32 = 1 << 30;
+/// Number of refused passwords of a source at a service that are forgiven within a day without proof of a login. With the
+/// limit, the credit and the tries between blocks, an unknown client stays below 50 guesses, and below 200 at mail.
+pub const FORGIVEN_A_DAY: u16 = 20;
+pub const FORGIVEN_A_DAY_AT_MAIL: u16 = 110;
 
 /// What a balance adds up. Each belongs to a kind, whose settings it follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -29,7 +35,7 @@ pub enum Counts {
     Once,
     /// Not for users, whose jobs and monitors may have outdated credentials.
     ForStrangers,
-    /// It is a success.
+    /// It is a success, or only informs the judge.
     Never,
 }
 
@@ -64,26 +70,29 @@ macro_rules! prices {
 
 prices! {
     Accounts = "accounts", Logins, 0, Never, "account in use";
+    KnownName = "known_name", Logins, 0, Never, "name of an account in use";
+    FailedName = "failed_name", Logins, 0, Never, "name that was refused to a source of another judge";
     FirstLogin = "first_login", Logins, 0, Never, "accepted login";
     Login = "login", Logins, 0, Never, "accepted login, not the day's first of its account";
+    LikelyLogin = "likely_login", Logins, 0, Never, "request that suggests an accepted login";
+    SharedName = "shared_name", Logins, 70_000, Once, "refused login under a new name with which three other unknown clients have failed";
     Name = "name", Logins, 25_000, Once, "refused login under a new name";
     Password = "password", Logins, 12_000, Always, "refused login with a further password";
     Job = "job", Logins, 12_000, ForStrangers, "refused login at SSH at the pace of a job";
-    Keys = "keys", Logins, 8_000, ForStrangers, "refused login again, with keys or an unknown name";
-    RootKeys = "root_keys", Logins, 4_000, ForStrangers, "refused keys of root again within a minute";
-    QuickKeys = "quick_keys", Logins, 1_500, ForStrangers, "refused keys of another account again within a minute";
+    Retry = "retry", Logins, 12_000, ForStrangers, "retry at mail, FTP or HTTP Basic beyond the daily allowance";
     Program = "program", Logins, 10_000, Once, "refused login under a new name at a database, SIP, MQTT or HTTP Basic";
     Post = "post", Logins, 10_000, Always, "refused login at a website";
     TimedPost = "timed_post", Logins, 10_000, ForStrangers, "refused login at a website on a timer";
+    Keys = "keys", Logins, 8_000, ForStrangers, "refused login again, with keys or an unknown name";
+    RootKeys = "root_keys", Logins, 4_000, ForStrangers, "refused keys of root again within a minute";
+    QuickKeys = "quick_keys", Logins, 1_500, ForStrangers, "refused keys of another account again within a minute";
     UnclearPost = "unclear_post", Logins, 3_000, Always, "post to a login that may have been refused";
-    Secret = "secret", Probes, 50_000, Always, "request for a secret, or with an exploit";
-    SecretAgain = "secret_again", Probes, 34_000, Always, "secret or exploit again within two minutes";
-    LinkedSecret = "linked_secret", Probes, 34_000, Always, "secret or exploit with a referrer";
+    Attack = "attack", Probes, 100_000, Always, "request for a secret, or with an exploit, that no browser can have sent";
+    Secret = "secret", Probes, 50_000, Always, "any other request for a secret, with an exploit, or with the name of a scanner";
     Application = "application", Probes, 25_000, Once, "missing application such as /phpmyadmin";
     Script = "script", Probes, 25_000, Once, "missing script, archive or admin page within two minutes of another";
     Call = "call", Probes, 20_000, Always, "post to xmlrpc.php";
-    Doubtful = "doubtful", Probes, 12_000, Once, "missing application or script with a referrer, or a likely one";
-    Repeat = "repeat", Probes, 8_000, Always, "missing application again, more than once a second";
+    Doubtful = "doubtful", Probes, 12_000, Always, "probe that may be a reload, a search or a real page";
     DeadLink = "dead_link", Probes, 4_000, Once, "missing script, archive or admin page by itself";
     Minor = "minor", Probes, 1_000, Always, "redirected script by itself, a listed word deep in a missing path, or another answer of xmlrpc.php";
 }
@@ -91,7 +100,18 @@ prices! {
 impl Class {
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|class| class.price().name == name)
+        match name {
+            // Spools and archives of 0.5.0 have these.
+            "linked_secret" => Some(Self::Secret),
+            "secret_again" | "repeat" => Some(Self::Doubtful),
+            _ => Self::ALL.iter().copied().find(|class| class.price().name == name),
+        }
+    }
+
+    /// Whether its entries are about a name, and change no failure score.
+    #[must_use]
+    pub const fn is_about_name(self) -> bool {
+        matches!(self, Self::KnownName | Self::FailedName)
     }
 
     #[must_use]
@@ -109,6 +129,33 @@ pub struct Entry {
     /// A digest of the account or the path. For [`Class::Accounts`], their number.
     pub object: u32,
     pub count: u16,
+}
+
+/// The part of a name's digest by which judges compare the names of different sources. It is the same in any domain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct CommonName(u32);
+
+impl CommonName {
+    /// Of the million values, the names of bots take a few in a hundred. Many texts share each value.
+    const BITS: u32 = 0xf_ffff;
+    const MARK: u32 = 1 << 31;
+
+    #[must_use]
+    pub const fn of_digest(digest: u32) -> Self {
+        Self(digest & Self::BITS)
+    }
+
+    /// Returns `None` for the object of a text that does not look like a name.
+    #[must_use]
+    pub const fn of_object(object: u32) -> Option<Self> {
+        if object & Self::MARK == 0 { None } else { Some(Self::of_digest(object)) }
+    }
+
+    /// Returns the object of this name in a domain, of whose digest ten bits are used.
+    #[must_use]
+    pub const fn object(self, domain: u32) -> u32 {
+        Self::MARK | (domain & 0x3ff) << Self::BITS.count_ones() | self.0
+    }
 }
 
 /// Returns thousandths as points, with a tenth if they have one.

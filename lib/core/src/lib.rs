@@ -56,6 +56,7 @@ pub mod rate;
 pub mod request_id;
 pub mod rollout;
 pub mod rules;
+pub mod screening;
 pub mod shard;
 pub mod sign;
 pub mod signature;

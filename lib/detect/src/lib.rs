@@ -5,7 +5,7 @@
 //! * [`flow`]: headers → flows with their TCP state
 //! * [`application`]: payload → fields of application protocols
 //! * [`conversations`]: flows → traffic totals for each client and service
-//! * [`web`]: HTTP requests → the attacks they attempt
+//! * [`web`]: HTTP requests → their clients, and the attacks that they attempt
 //! * [`outbound`]: beacons, tunnels and uploads of our own hosts
 //! * [`baseline`]: the usual traffic of our own hosts, and deviations from it
 //! * [`evidence`]: flows → mergeable evidence for each subject

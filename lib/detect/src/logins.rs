@@ -25,7 +25,7 @@ pub use websites::WebRefusal;
 use crate::{
     lanes::LaneTable,
     logs::Trust,
-    standing::{GUESSING_FROM, Standings},
+    standing::{GUESSING_FROM, Standings, is_anonymous},
 };
 use guesses::Guesses;
 use netguard_core::{
@@ -56,6 +56,7 @@ pub struct LoginHistory {
     refusals: LaneTable<(IpAddr, AccountService), Refusals, 1>,
     websites: websites::Table,
     catalogued: Catalogued,
+    prompts: websites::Prompts,
 }
 
 /// The history, for capture threads and the log engine. Nobody holds the lock while a file is read or written.
@@ -83,6 +84,7 @@ impl LoginHistory {
             refusals: LaneTable::new(seed),
             websites: LaneTable::new(seed),
             catalogued: Catalogued::default(),
+            prompts: LaneTable::new(seed),
         }
     }
 
@@ -112,11 +114,11 @@ impl LoginHistory {
                 self.unproven.add(event);
                 let is_guessed = self.add_success(event, found.is_guessed);
                 let has_broken_in = is_guessed || self.standings.is_guesser(event.source, event.at);
-                LoginEvidence {
-                    is_guessed,
-                    entries: if has_broken_in { [None, None] } else { found.entries },
-                    ..found
-                }
+                let user = event.account.map(|name| name.stored);
+                let is_open =
+                    user.is_some() && event.service.realm().is_some_and(|realm| is_anonymous(realm, user));
+                let entries = if has_broken_in || is_open { [None, None] } else { found.entries };
+                LoginEvidence { is_guessed, entries, ..found }
             }
             Outcome::Refused { logins } => {
                 self.add_guesses(event, logins);

@@ -23,7 +23,7 @@ mod trust;
 pub use access_format::{AccessFormat, FormatError};
 pub use containers::{ContainerLines, MAX_RECORD_BYTES, Skipped, Unwrapped, is_wrapped};
 pub use dates::error_log_time;
-pub use facts::{LineContext, LogFact, LogFacts, LogFinding, is_login_page};
+pub use facts::{LineContext, LogFact, LogFacts, LogFinding, http_request, is_login_page};
 use netguard_core::logs::{KnownLine, LoggedRequest, Login, LoginMessage, LoginMethod, Program};
 pub(crate) use proxies::POSSIBLE_USER;
 pub use proxies::{format_remedy, upstream::upstream_of};

@@ -6,11 +6,12 @@
 mod crowds;
 mod forgotten;
 mod inside;
-mod paths;
 mod posts;
 mod probes;
 mod realm;
 mod requests;
+mod screening;
+mod senders;
 mod sites;
 mod successes;
 
@@ -19,9 +20,11 @@ pub use inside::InsideSources;
 pub use realm::Realm;
 pub(crate) use requests::VISITOR_FROM;
 pub use requests::is_page_part;
+pub use senders::Sender;
 pub use successes::RETENTION_DAYS as USER_DAYS;
+pub(crate) use successes::is_anonymous;
 
-use crate::lanes::LaneTable;
+use crate::{lanes::LaneTable, pace::Allowance, web::AttackDetector};
 use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, Fact},
@@ -31,7 +34,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use serde::{Deserialize, Serialize};
-use std::{net::IpAddr, time::Duration};
+use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 use successes::day_of;
 
 /// Most visitors at some 60 bytes each, their /24s at 70, and strangers at 200.
@@ -55,8 +58,7 @@ type Owner<'a> = (IpAddr, Option<u64>, Option<&'a [u8]>);
 #[derive(Debug)]
 pub struct Standings {
     logins: LaneTable<(IpAddr, Realm), Vec<successes::Success>, 1>,
-    /// The day of each visitor's last visit.
-    visitors: LaneTable<IpAddr, u64, 1>,
+    visitors: LaneTable<IpAddr, LastVisit, 1>,
     /// For IPv4 /24s: the day of the last success, and a bit for each visitor and user.
     networks: LaneTable<[u8; 3], (u64, [u64; 4]), 1>,
     strangers: LaneTable<IpAddr, Stranger, 1>,
@@ -64,6 +66,9 @@ pub struct Standings {
     served: LaneTable<u64, (), 1>,
     sites: sites::Sites,
     sought: probes::Sought,
+    detector: AttackDetector,
+    /// Number of requests in logs that a connected web server refuses.
+    refusable: u64,
     pub inside: InsideSources,
     pub crowds: Crowds,
     pub(crate) catalogued: crate::logins::Catalogued,
@@ -76,12 +81,26 @@ pub struct Standings {
     stored_at: Timestamp,
 }
 
+#[derive(Debug, Default, Clone, Copy)]
+struct LastVisit {
+    day: u64,
+    /// Whether it has ever followed a link or loaded a part of a page.
+    is_browser: bool,
+}
+
 /// What an address did lately.
 #[derive(Debug, Default)]
 struct Stranger {
     /// Number of successful requests.
     successes: u8,
     attacked_at: Timestamp,
+    /// When it last sent an attack that no browser can have sent, and when its browser last named a foreign page.
+    unmasked_at: Timestamp,
+    foreign_page_at: Timestamp,
+    /// The probes that a connected web server has let pass.
+    passed: Allowance,
+    manages_files: bool,
+    passive_ports: Allowance,
     probes: probes::Probes,
     posts: posts::Posts,
     guesses: u8,
@@ -97,6 +116,9 @@ pub struct StoredStandings {
     first_day: Option<u64>,
     logins: successes::Stored,
     visitors: Vec<(IpAddr, u64)>,
+    /// The visitors that have never acted as a browser.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    programs: BTreeSet<IpAddr>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     forgotten: forgotten::List,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -127,6 +149,8 @@ impl Standings {
             served: LaneTable::new(seed),
             sites: sites::Sites::new(seed),
             sought: probes::Sought::new(seed),
+            detector: AttackDetector::new(),
+            refusable: 0,
             inside: InsideSources::new(seed),
             crowds: Crowds::new(seed),
             catalogued: crate::logins::Catalogued::default(),
@@ -140,15 +164,18 @@ impl Standings {
 
     #[must_use]
     pub fn of(&self, source: IpAddr, now: Timestamp) -> Standing {
-        let (source, is_recent) = (holder(source), |day: &u64| day_of(now).saturating_sub(*day) <= WEEK_DAYS);
-        if self.is_user(source, now) {
+        if self.is_user(holder(source), now) {
             Standing::User
-        } else if self.visitors.find(&source).and_then(|slot| self.visitors.get(slot)).is_some_and(is_recent)
-        {
+        } else if self.last_visit(source, now).is_some() {
             Standing::Visitor
         } else {
             Standing::Stranger
         }
+    }
+
+    fn last_visit(&self, source: IpAddr, now: Timestamp) -> Option<&LastVisit> {
+        let visit = self.visitors.find(&holder(source)).and_then(|slot| self.visitors.get(slot));
+        visit.filter(|visit| day_of(now).saturating_sub(visit.day) <= WEEK_DAYS)
     }
 
     /// Whether a source is not public, and this host has served it, or it checks a port on a timer.
@@ -200,13 +227,16 @@ impl Standings {
     /// Makes a visitor of a client with many working connections, unless a log shows what it really did.
     pub(crate) fn add_working_client(&mut self, source: IpAddr, at: Timestamp) {
         if self.strangers.find(&holder(source)).is_none() {
-            self.add_visit(holder(source), day_of(at));
+            self.add_visit(holder(source), LastVisit { day: day_of(at), is_browser: false });
         }
     }
 
     /// Records that a client has managed files as a user, in a directory or anywhere.
     pub(crate) fn add_owner(&mut self, owner: Owner<'_>) {
         self.served.renew(self.served.hash(&owner), requests::MAX_SERVED, || ());
+        if let Some(client) = self.strangers.renew(holder(owner.0), MAX_STRANGERS, Stranger::default) {
+            client.manages_files = true;
+        }
     }
 
     pub(crate) fn is_owner(&self, owner: Owner<'_>) -> bool {
@@ -282,10 +312,13 @@ impl Standings {
             .collect()
     }
 
-    fn add_visit(&mut self, source: IpAddr, day: u64) {
-        if let Some(last) = self.visitors.renew(source, MAX_VISITORS, || 0).filter(|last| **last < day) {
-            (*last, self.has_new_visits) = (day, true);
-            self.add_neighbour(source, day);
+    fn add_visit(&mut self, source: IpAddr, visit: LastVisit) {
+        let Some(last) = self.visitors.renew(source, MAX_VISITORS, LastVisit::default) else { return };
+        self.has_new_visits |= visit.is_browser && !last.is_browser;
+        last.is_browser |= visit.is_browser;
+        if last.day < visit.day {
+            (last.day, self.has_new_visits) = (visit.day, true);
+            self.add_neighbour(source, visit.day);
         }
     }
 
@@ -307,7 +340,9 @@ impl Standings {
         self.restore_logins(stored.logins);
         self.inside.restore(stored.inside);
         self.users(now).into_iter().for_each(|user| self.add_neighbour(user, day_of(now)));
-        stored.visitors.into_iter().for_each(|(source, day)| self.add_visit(source, day));
+        for (source, day) in stored.visitors {
+            self.add_visit(source, LastVisit { day, is_browser: !stored.programs.contains(&source) });
+        }
     }
 
     /// Returns what has to be stored, if it has changed. Unless it `is_last`, a pause follows each write.
@@ -324,11 +359,13 @@ impl Standings {
         self.stored_at = now;
         let slots = std::iter::successors(self.visitors.oldest(0), |slot| self.visitors.next_in_lane(*slot));
         let visitors = slots.filter_map(|slot| Some((*self.visitors.key(slot)?, *self.visitors.get(slot)?)));
-        let visitors = visitors.filter(|(_, day)| day_of(now).saturating_sub(*day) <= WEEK_DAYS).collect();
+        let visitors: Vec<_> =
+            visitors.filter(|(_, visit)| day_of(now).saturating_sub(visit.day) <= WEEK_DAYS).collect();
         Some(StoredStandings {
             first_day: self.first_day,
             logins: self.stored_logins(now),
-            visitors,
+            programs: visitors.iter().filter(|(_, visit)| !visit.is_browser).map(|it| it.0).collect(),
+            visitors: visitors.into_iter().map(|(source, visit)| (source, visit.day)).collect(),
             forgotten: self.forgotten.clone(),
             inside: self.inside.stored(now),
         })

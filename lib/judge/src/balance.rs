@@ -1,15 +1,20 @@
 //! The balance of a source at one service.
 //!
 //! Invariants: credit is limited, and a login settles only its own account and a few other tries, so that new tries reach
-//! every limit. Points are computed from the lines in the order of their times, whenever they have arrived.
+//! every limit. Without proof of a login, only a daily allowance of refusals is forgiven. Points are computed from the lines in the order of their times, whenever they have arrived.
 
+mod allowance;
 mod statement;
 
 pub(crate) use statement::Statement;
 
 use crate::compact_time::CompactTime;
+use allowance::Allowance;
 use netguard_core::{
-    balance::{Class, Counts, EXPLAINED_TRIES, Entry, MAX_ACCOUNTS, NO_ACCOUNT, Tries},
+    balance::{
+        Class, Counts, EXPLAINED_TRIES, Entry, FORGIVEN_A_DAY, FORGIVEN_A_DAY_AT_MAIL, MAX_ACCOUNTS,
+        NO_ACCOUNT, Tries,
+    },
     decision::{Ports, Proof},
     evidence::EvidenceRecord,
     time::Timestamp,
@@ -41,8 +46,23 @@ struct Line {
 
 impl Line {
     fn is_name(&self) -> bool {
-        self.class == Class::Name && self.object != NO_ACCOUNT
+        matches!(self.class, Class::Name | Class::SharedName) && self.object != NO_ACCOUNT
     }
+
+    fn is_unnamed(&self) -> bool {
+        self.object == NO_ACCOUNT || self.class == Class::UnclearPost
+    }
+}
+
+/// The points of the lines that were removed for lack of room, as they were at that time.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct Carried {
+    milli: u64,
+    at: CompactTime,
+}
+
+impl Carried {
+    const NONE: Self = Self { milli: 0, at: CompactTime::NEVER };
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -51,11 +71,12 @@ pub(crate) struct Balance {
     pub(crate) ports: Ports,
     /// The oldest is first. Within a second, successes are last.
     lines: Vec<Line>,
-    /// The points of the lines that were removed for lack of room, as they were at that time.
-    carried_milli: u64,
-    carried_at: CompactTime,
+    carried: Carried,
+    /// Its lines are free for users.
+    carried_for_strangers: Carried,
     /// Number of accounts to which the source logs in.
     accounts: u16,
+    forgiven: Allowance,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -78,9 +99,10 @@ impl Balances {
             tries: entry.class.price().tries,
             ports: Ports::around(entry.port),
             lines: Vec::new(),
-            carried_milli: 0,
-            carried_at: CompactTime::NEVER,
+            carried: Carried::NONE,
+            carried_for_strangers: Carried::NONE,
             accounts: 0,
+            forgiven: Allowance::default(),
         });
         self.0.len() - 1
     }
@@ -109,11 +131,12 @@ impl Balances {
     pub(crate) fn age(&mut self, now: Timestamp) {
         let since = CompactTime::of(now).before(KEPT_SECONDS);
         self.0.iter_mut().for_each(|balance| balance.lines.retain(|line| line.at >= since));
-        self.0.retain(|balance| !balance.lines.is_empty());
+        self.0.retain(|balance| !balance.lines.is_empty() || balance.forgiven.is_used_since(since));
     }
 
     pub(crate) fn weight(&self) -> usize {
-        self.0.iter().map(|balance| size_of::<Balance>() + balance.lines.capacity() * size_of::<Line>()).sum()
+        let lines = |balance: &Balance| balance.lines.capacity() * size_of::<Line>();
+        self.0.iter().map(|balance| size_of::<Balance>() + lines(balance) + balance.forgiven.weight()).sum()
     }
 }
 
@@ -137,14 +160,22 @@ impl Balance {
         self.ports == Ports::Mail && (1..=HOUSEHOLD_MAILBOXES).contains(&names)
     }
 
+    fn carried_sums(&self, is_strict: bool) -> impl Iterator<Item = Carried> {
+        [self.carried].into_iter().chain(is_strict.then_some(self.carried_for_strangers))
+    }
+
     fn turnover_milli(&self) -> u64 {
         self.lines.iter().map(|line| line.class.price().points_milli * u64::from(line.count)).sum()
     }
 
     fn add(&mut self, entry: Entry, at: CompactTime) {
-        let Entry { class, object, mut count, .. } = entry;
+        let Entry { mut class, object, mut count, .. } = entry;
         if class == Class::Accounts {
             self.accounts = self.accounts.max(u16::try_from(object).unwrap_or(u16::MAX)).min(MAX_ACCOUNTS);
+            return;
+        }
+        count = self.apply_allowance(class, count, at);
+        if count == 0 {
             return;
         }
         let is_once = |class: Class| class.price().counts == Counts::Once;
@@ -153,10 +184,15 @@ impl Balance {
             if let Some(known) =
                 self.lines.iter().position(|line| is_once(line.class) && line.object == object)
             {
-                if self.lines[known].at <= at {
+                // A name may have become shared since its first refusal.
+                let line = &mut self.lines[known];
+                if class == Class::SharedName {
+                    line.class = class;
+                }
+                if line.at <= at {
                     return;
                 }
-                self.lines.remove(known);
+                class = self.lines.remove(known).class;
             }
         }
         let place = self.lines.partition_point(|line| {
@@ -175,22 +211,36 @@ impl Balance {
         }
     }
 
-    fn make_room(&mut self) {
-        // These must not become points of a user. A stranger is far beyond the limit without one of them.
-        if let Some(retry) =
-            self.lines.iter().position(|line| line.class.price().counts == Counts::ForStrangers)
-        {
-            self.lines.remove(retry);
-            return;
+    /// Returns the count of an entry's line: the retries that are not forgiven, or the refusals that a likely login clears.
+    fn apply_allowance(&mut self, class: Class, count: u16, at: CompactTime) -> u16 {
+        let per_day = if self.ports == Ports::Mail { FORGIVEN_A_DAY_AT_MAIL } else { FORGIVEN_A_DAY };
+        match class {
+            Class::Retry => count - self.forgiven.take(count, per_day, at),
+            Class::LikelyLogin => {
+                let unnamed = self.lines.iter().zip(self.open_tries()).filter(|(line, _)| line.is_unnamed());
+                let open = unnamed.fold(0, |sum: u16, (_, open)| sum.saturating_add(open));
+                // Its refusal may still be on the way from another host.
+                let wanted = open.max(1).min(EXPLAINED_TRIES.saturating_mul(count));
+                self.forgiven.take(wanted, per_day, at)
+            }
+            _ => count,
         }
+    }
+
+    fn make_room(&mut self) {
         let keeps_names = self.may_be_household();
-        let place = self.lines.iter().take_while(|line| keeps_names && line.is_name()).count();
+        let is_strangers = |line: &Line| line.class.price().counts == Counts::ForStrangers;
+        // A login may still clear the newer lines.
+        let place = self.lines[..MAX_LINES / 2].iter().position(is_strangers);
+        let place = place
+            .unwrap_or_else(|| self.lines.iter().take_while(|line| keeps_names && line.is_name()).count());
         let open = u64::from(self.open_tries()[place]);
         let oldest = self.lines.remove(place);
-        let age = oldest.at.begin().since(self.carried_at.begin());
-        self.carried_milli = crate::decay::halved(self.carried_milli, age, HALF_LIFE)
-            + open * oldest.class.price().points_milli;
-        self.carried_at = self.carried_at.max(oldest.at);
+        let sum = if is_strangers(&oldest) { &mut self.carried_for_strangers } else { &mut self.carried };
+        let age = oldest.at.begin().since(sum.at.begin());
+        sum.milli =
+            crate::decay::halved(sum.milli, age, HALF_LIFE) + open * oldest.class.price().points_milli;
+        sum.at = sum.at.max(oldest.at);
     }
 
     /// Returns for each line the number of its tries that no login explains.
@@ -198,18 +248,16 @@ impl Balance {
         let mut open: Vec<u16> =
             self.lines.iter().map(|line| if line.class.is_failure() { line.count } else { 0 }).collect();
         for (place, login) in self.lines.iter().enumerate().filter(|(_, line)| !line.class.is_failure()) {
-            let mut others = if login.class == Class::FirstLogin {
-                EXPLAINED_TRIES.saturating_mul(login.count)
-            } else {
-                0
+            let mut others = match login.class {
+                Class::FirstLogin => EXPLAINED_TRIES.saturating_mul(login.count),
+                Class::LikelyLogin => login.count,
+                _ => 0,
             };
             for (line, open) in self.lines[..place].iter().zip(&mut open[..place]).rev() {
                 let is_named = login.object != NO_ACCOUNT;
                 if is_named && line.object == login.object {
                     *open = 0;
-                } else if line.object == NO_ACCOUNT
-                    || is_named && line.at >= login.at.before(CORRECTED_SECONDS)
-                {
+                } else if line.is_unnamed() || is_named && line.at >= login.at.before(CORRECTED_SECONDS) {
                     let explained = others.min(*open);
                     *open -= explained;
                     others -= explained;
@@ -220,11 +268,12 @@ impl Balance {
     }
 }
 
-/// Iterates over the entries of a record. Failures need proof.
-pub(crate) fn entries_of(record: &EvidenceRecord) -> impl Iterator<Item = Entry> {
+/// Iterates over the entries of a record that change a failure score. Failures need proof.
+pub(crate) fn entries_of(record: &EvidenceRecord) -> impl DoubleEndedIterator<Item = Entry> {
     record
         .entries
         .iter()
         .copied()
+        .filter(|entry| !entry.class.is_about_name())
         .filter(|entry| record.proof >= Proof::Handshake || !entry.class.is_failure())
 }

@@ -8,7 +8,7 @@ use super::{
     compact_time::CompactTime,
     lifts::Lifts,
     subject::{CarriedPoints, PastProposal, SubjectKey, SubjectState},
-    suspects::{Charge, FULL_POINTS, Offence},
+    suspects::{Charge, FULL_POINTS, Offence, WINDOW},
 };
 use netguard_core::{
     decision::{MAX_SENSORS, Ports, Proof, Score, ScorePart, SimulationCause, Target, Verb},
@@ -155,8 +155,9 @@ impl Judge {
     ) -> Option<Proposal> {
         let (SubjectKey::Source(address), 1..) = (source, case.policy.botnet_addresses) else { return None };
         let (record, now, network) = (case.record, case.arrival.now, network_of(address)?);
-        let (key, charge) =
-            ((case.scope, SubjectKey::Neighbourhood(network)), self.charge(&source, own, case));
+        let key = (case.scope, SubjectKey::Neighbourhood(network));
+        let charge =
+            self.charge(&source, own, case).filter(|charge| !self.may_be_reader(&source, charge, case));
         let has_worked = record.counters.get(Fact::ExcusedEndpoint) > 0
             || record.shapes.iter().any(|shape| shape.long_sessions > 0)
             || (case.counts.payload_sessions > 0 && self.subjects.contains(&key));
@@ -203,6 +204,13 @@ impl Judge {
                 .then(|| Explanation::Botnet { network, addresses: census.describe() })
         };
         self.rulebook.scopes().filter_map(explain).collect()
+    }
+
+    /// Whether a page of another site may have caused a charge. One page can make many readers in a network look like attackers.
+    fn may_be_reader(&self, source: &SubjectKey, charge: &Charge, case: &RecordContext<'_>) -> bool {
+        let state = || self.subjects.get(&(case.scope, *source));
+        !matches!(charge.ports, Some(Ports::Ssh | Ports::Mail))
+            && state().is_some_and(|state| case.at.since(state.rare().page_request_at.begin()) <= WINDOW)
     }
 
     /// Returns what a record proves against its source, if the policy lets that kind of evidence block.

@@ -326,7 +326,7 @@ pub(super) fn propose(
         Verb::Shield => false,
     };
     let traits = if is_proven { traits_of(state) } else { Vec::new() };
-    let is_user = target.ports() == Some(Ports::Mail)
+    let is_user = (target.ports() == Some(Ports::Mail) || assessment.verb == Verb::Throttle)
         && state.rare().balances.all().iter().any(Balance::may_be_household);
     let behaviour =
         Behaviour { traits, is_user, workloads: state.rare().logs.workloads(), ..Behaviour::default() };

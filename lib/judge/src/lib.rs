@@ -53,6 +53,7 @@ mod score;
 mod sensor_history;
 mod sensors;
 mod sessions;
+mod shared_names;
 mod signs;
 mod silent_sensors;
 mod spread_guessing;
@@ -158,6 +159,7 @@ pub struct Judge {
     contacts: contacts::Contacts,
     signs: signs::Signs,
     guessed_logins: spread_guessing::GuessedLogins,
+    shared_names: shared_names::SharedNames,
     warnings: Vec<Warning>,
     detections: Vec<Warning>,
     /// Number of warnings and detections dropped because too many waited.
@@ -206,6 +208,7 @@ impl Judge {
             contacts: contacts::Contacts::default(),
             signs: signs::Signs::default(),
             guessed_logins: Default::default(),
+            shared_names: Default::default(),
             warnings: Vec::new(),
             detections: Vec::new(),
             dropped_warnings: 0,
@@ -236,6 +239,7 @@ impl Judge {
             self.follow_cluster(source, record, arrival.now);
         }
         self.rulebook.users.add(&key, record, arrival.now);
+        let record = &*self.shared_names.observe(record, &self.rulebook.users, arrival.now);
         if standing::is_announcement(record) || self.lifts.outdates(&key, record) {
             return Vec::new();
         }
@@ -445,6 +449,7 @@ impl Judge {
         self.contacts.age(now);
         self.age_guessed_logins(now);
         self.rulebook.users.age(now);
+        self.shared_names.age(now);
         self.rulebook.intermediaries.age(now);
         self.repeat_erasures(now);
         self.rulebook.supporters.findings.age(now);

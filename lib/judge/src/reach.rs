@@ -18,6 +18,9 @@ use netguard_core::{
 };
 use std::collections::BTreeSet;
 
+/// A phone retries the old password of one account, with and without its domain.
+const MAX_SPELLINGS: u64 = 2;
+
 /// Limits what each measurement can lead to, and removes the strict ones that do not apply.
 pub(super) fn narrow(
     measurements: &mut Vec<Measurement>,
@@ -35,7 +38,10 @@ pub(super) fn narrow(
         measurement.is_spared = exemption.is_some_and(|it| {
             it.covers(measure, may_be_at_website(measure, ports, state)) || it.covers_as_checks(measurement)
         });
-        if standing >= Standing::Visitor && ports.is_none() {
+        // The failure score limits the retries of a phone. Until then, others at its address have to be able to log in.
+        let is_retry =
+            own.is_none() && ports == Some(Ports::Mail) && (1..=MAX_SPELLINGS).contains(&mailboxes(state));
+        if standing >= Standing::Visitor && ports.is_none() || is_retry {
             measurement.rule.max_verb = measurement.rule.max_verb.min(Verb::Throttle);
         } else if !policy.lacks_scopes {
             measurement.ports_to_close = ports.filter(|ports| {
@@ -104,6 +110,12 @@ fn attacked_ports(measure: Measure, state: &SubjectState) -> Option<Ports> {
     }
 }
 
+/// Returns the number of names that a source was refused under, or 0 if they are hidden.
+fn mailboxes(state: &SubjectState) -> u64 {
+    let names = |fact| state.rings.everything().distinct(ValueSet::Objects(fact));
+    names(Fact::LoggedUser).max(names(Fact::RefusedUser))
+}
+
 fn may_be_accident(measure: Measure, ports: Ports, state: &SubjectState) -> bool {
     let names = |fact| state.rings.everything().distinct(ValueSet::Objects(fact));
     match measure {
@@ -114,8 +126,7 @@ fn may_be_accident(measure: Measure, ports: Ports, state: &SubjectState) -> bool
         {
             true
         }
-        // A phone retries the old password of one account, with and without its domain.
-        _ if ports == Ports::Mail => names(Fact::LoggedUser).max(names(Fact::RefusedUser)) <= 2,
+        _ if ports == Ports::Mail => mailboxes(state) <= MAX_SPELLINGS,
         _ => ports == Ports::Web || is_of_requests(measure),
     }
 }

@@ -91,7 +91,16 @@ impl Judge {
     ) {
         let RecordContext { record, arrival, .. } = case;
         let is_login = |class: Class| {
-            matches!(class, Class::Call | Class::Post | Class::Name | Class::Program | Class::FirstLogin)
+            matches!(
+                class,
+                Class::Call
+                    | Class::Post
+                    | Class::Name
+                    | Class::SharedName
+                    | Class::Program
+                    | Class::FirstLogin
+                    | Class::LikelyLogin
+            )
         };
         let Some(entry) = entries_of(record).find(|entry| is_login(entry.class)) else { return };
         let rules = self.rulebook.rules(case.scope, &SubjectKey::Source(source));

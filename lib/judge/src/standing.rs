@@ -45,6 +45,11 @@ impl Users {
         }
     }
 
+    /// Whether an address, or the /64 that holds a standing, is that of a user.
+    pub(super) fn has(&self, holder: IpAddr) -> bool {
+        self.announced.contains_key(&holder)
+    }
+
     pub(super) fn age(&mut self, now: Timestamp) {
         if now.since(self.swept_at) >= SWEEP_EVERY {
             self.swept_at = now;
@@ -58,7 +63,7 @@ impl Users {
             || policy.ranges.overlaps(&policy.trusted.crawlers, Prefix::host(source))
         {
             Standing::Shared
-        } else if self.announced.contains_key(&holder(source)) {
+        } else if self.has(holder(source)) {
             Standing::User
         } else {
             state.rare().standing
@@ -80,13 +85,15 @@ pub(super) const fn is_about_standing(fact: Fact) -> bool {
     )
 }
 
-/// Whether a record only announces a user, or an inside source that a host serves.
+/// Whether a record only announces a user, names, or an inside source that a host serves.
 pub(super) fn is_announcement(record: &EvidenceRecord) -> bool {
-    (record.counters.get(Fact::User) > 0 || record.counters.get(Fact::Served) > 0)
+    (record.counters.get(Fact::User) > 0
+        || record.counters.get(Fact::Served) > 0
+        || !record.entries.is_empty())
         && record.counters.iter().all(|(fact, _)| is_about_standing(fact))
         && record.logs.is_empty()
         && record.rules.is_empty()
-        && record.entries.is_empty()
+        && record.entries.iter().all(|entry| entry.class.is_about_name())
         && record.shapes.is_empty()
         && record.contacts.is_empty()
 }
@@ -103,6 +110,7 @@ impl Judge {
     /// Makes a stranger of an address, or of the addresses in an IPv6 /64. Looks at every subject.
     pub fn forget_standing(&mut self, address: IpAddr, now: Timestamp) {
         self.erase_standing(address);
+        self.shared_names.erase(address);
         self.rulebook
             .users
             .forgetting

@@ -21,7 +21,7 @@ use super::{
 };
 use netguard_core::{
     decision::{Ports, Verb},
-    evidence::EvidenceRecord,
+    evidence::{EvidenceRecord, Fact},
     kind::Kind,
     net::ServicePort,
     policy::Rule,
@@ -151,6 +151,8 @@ pub(super) struct RareState {
     pub(super) last_warning: CompactTime,
     /// Time of the last alert about an attack for which the source was spared.
     pub(super) last_spared: CompactTime,
+    /// Time of the last evidence that a page of another site can have caused.
+    pub(super) page_request_at: CompactTime,
     /// The port of the last login service, for the text of a reason.
     pub(super) login_port: u16,
     /// The best standing that a record has given the source.
@@ -192,6 +194,7 @@ static EMPTY_RARE_STATE: RareState = RareState {
     logs: LogNotes::NONE,
     last_warning: CompactTime::NEVER,
     last_spared: CompactTime::NEVER,
+    page_request_at: CompactTime::NEVER,
     login_port: 0,
     standing: Standing::Stranger,
     attacked: None,
@@ -225,7 +228,11 @@ impl SubjectState {
         if Standing::of(record) > self.rare().standing {
             self.rare_mut().standing = Standing::of(record);
         }
-        entries_of(record).for_each(|entry| self.rare_mut().balances.add(entry, at));
+        // Successes are first in a record, and have to find the refusals that they clear.
+        entries_of(record).rev().for_each(|entry| self.rare_mut().balances.add(entry, at));
+        if record.counters.get(Fact::PageRequest) > 0 {
+            self.rare_mut().page_request_at = self.rare().page_request_at.max(CompactTime::of(at));
+        }
         if record.attacked.is_some() {
             self.rare_mut().attacked = record.attacked;
         }

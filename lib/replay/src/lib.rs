@@ -20,7 +20,7 @@ use files::Files;
 use netguard_client::progress::Progress;
 use netguard_core::{
     decision::Decision,
-    evidence::Fact,
+    evidence::{EvidenceRecord, Fact},
     net::Prefix,
     policy::{Mode, Policy, Strictness},
     time::Timestamp,
@@ -101,6 +101,12 @@ impl Block {
     }
 }
 
+/// Whether a record has more than successes and announcements.
+fn is_against_source(record: &EvidenceRecord) -> bool {
+    record.entries.iter().any(|entry| entry.class.is_failure())
+        || !record.logs.is_empty() && record.counters.get(Fact::AcceptedLogin) == 0
+}
+
 impl Replay {
     /// Replays the logs, and prints the result.
     ///
@@ -135,6 +141,17 @@ impl Replay {
     ///
     /// Errors: a named file has no readable line, an option is invalid, or a coordinator would refuse the sensor's evidence.
     pub fn run(&self, on_block: &mut dyn FnMut(&Block) -> io::Result<()>) -> anyhow::Result<Summary> {
+        self.run_with_refusals(on_block, &mut |_| {})
+    }
+
+    /// Does the same, and passes to `on_refusal` the number of each line that a connected web server would have refused.
+    ///
+    /// Errors: as [`Self::run`].
+    pub fn run_with_refusals(
+        &self,
+        on_block: &mut dyn FnMut(&Block) -> io::Result<()>,
+        on_refusal: &mut dyn FnMut(u64),
+    ) -> anyhow::Result<Summary> {
         let is_printing = self.output == Output::Json && io::IsTerminal::is_terminal(&io::stdout());
         let progress = if is_printing { Progress::default() } else { Progress::start("replaying") };
         let (mut sensor, mut summary, policy) = (ReplaySensor::default(), Summary::default(), self.policy()?);
@@ -162,9 +179,9 @@ impl Replay {
                 summary.add_stopped(&visit, blocked);
                 continue;
             }
-            let mut has_evidence = false;
+            let (mut has_evidence, refusable) = (false, sensor.refusable());
             for record in sensor.judge(log, line) {
-                has_evidence |= record.counters.get(Fact::AcceptedLogin) == 0;
+                has_evidence |= is_against_source(&record);
                 for decision in
                     cluster.observe(&record, at).with_context(|| format!("{file}, line {number}"))?
                 {
@@ -172,6 +189,10 @@ impl Replay {
                     on_block(&block)?;
                     summary.add_block(block, sensor.standing(visit.source, at));
                 }
+            }
+            if sensor.refusable() > refusable {
+                on_refusal(number);
+                summary.add_refusable(&visit);
             }
             summary.add_passed(&visit, has_evidence, || {
                 (sensor.standing(visit.source, at), cluster.exemption(visit.source))

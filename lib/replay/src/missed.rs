@@ -2,6 +2,7 @@
 
 use netguard_core::standing::Standing;
 use netguard_judge::Exemption;
+use netguard_sensor::logs::Visit;
 use std::{cmp::Reverse, collections::BTreeMap, fmt, net::IpAddr};
 
 /// Most sources, at some 80 bytes each. At that number, the half with the fewest failures is forgotten.
@@ -13,35 +14,28 @@ const LISTED_FROM: u64 = 3;
 #[derive(Debug, Default)]
 pub(crate) struct Missed {
     sources: BTreeMap<IpAddr, Source>,
-    /// Failures of CDNs and search engines.
-    shared: u64,
+    /// Attempts of CDNs and search engines.
+    pub(crate) shared: u64,
 }
 
 #[derive(Debug, Default)]
 struct Source {
     failures: u64,
-    /// Those that were evidence.
-    noticed: u64,
+    is_forgeable: bool,
     standing: Standing,
     exemption: Option<Exemption>,
 }
 
 impl Missed {
-    pub(crate) fn add(
-        &mut self,
-        address: IpAddr,
-        has_evidence: bool,
-        (standing, exemption): (Standing, Option<Exemption>),
-    ) {
+    pub(crate) fn add(&mut self, visit: &Visit, (standing, exemption): (Standing, Option<Exemption>)) {
         if self.sources.len() >= MAX_SOURCES {
             let mut failures: Vec<u64> = self.sources.values().map(|source| source.failures).collect();
             let median = *failures.select_nth_unstable(MAX_SOURCES / 2).1;
             self.sources.retain(|_, source| source.failures > median);
         }
-        self.shared += u64::from(exemption == Some(Exemption::Published));
-        let source = self.sources.entry(address).or_default();
+        let source = self.sources.entry(visit.source).or_default();
         source.failures += 1;
-        source.noticed += u64::from(has_evidence);
+        source.is_forgeable = visit.is_forgeable;
         source.standing = standing;
         source.exemption = exemption;
     }
@@ -56,6 +50,9 @@ impl Source {
         if address.is_loopback() {
             return "the host itself is never blocked; if it is a proxy, log the address of its client";
         }
+        if self.is_forgeable {
+            return "clients can forge lines in this format, so they prove nothing";
+        }
         match self.exemption {
             Some(Exemption::Published) => return "it belongs to a CDN or a search engine",
             Some(Exemption::Inside) => return "it is an inside address that was served, and may be a proxy",
@@ -68,10 +65,9 @@ impl Source {
             Standing::User | Standing::Shared => {
                 "it has logged in, so it has a higher limit, and its old passwords are free"
             }
-            _ if self.noticed * 2 < self.failures => {
-                "most were repeats or ordinary missing pages, which cost nothing"
+            Standing::Visitor => {
+                "it is a known visitor, so it has a higher limit, and what a foreign page can cause is free"
             }
-            Standing::Visitor => "it has the credit of a visitor, and stayed below the limit",
             Standing::Stranger => "it stayed below the limit",
         }
     }
@@ -101,10 +97,10 @@ impl fmt::Display for Missed {
                 )?;
             }
         }
-        if self.shared >= LISTED_FROM {
+        if self.shared > 1 {
             writeln!(
                 f,
-                "\n{} failures came through a CDN or from a search engine. To block clients behind a CDN, see docs/reverse-proxies.md.",
+                "\n{} further attempts came through a CDN or from a search engine. To block clients behind a CDN, see docs/reverse-proxies.md.",
                 self.shared
             )?;
         }

@@ -1,7 +1,11 @@
 //! Sums up a replay for people.
 
 use crate::{Block, missed::Missed};
-use netguard_core::{escape::one_line, net::Prefix, standing::Standing};
+use netguard_core::{
+    escape::one_line,
+    net::{Prefix, Publisher},
+    standing::Standing,
+};
 use netguard_judge::Exemption;
 use netguard_sensor::logs::{Outcome, SavedLog, Visit};
 use std::{
@@ -21,9 +25,16 @@ pub struct Summary {
     files: u64,
     pub lines: u64,
     pub unreadable: u64,
-    /// Refused logins, failed requests, those with evidence, and all requests of a source from its first block on.
+    /// Refused logins, requests with evidence, and all requests of a source from its first block on. Those of CDNs and
+    /// search engines are left out.
     pub attempts: u64,
     pub stopped: u64,
+    /// The attempts that no block has stopped, and that a connected web server would have refused.
+    pub refusable: u64,
+    /// The same among the requests that came through a CDN.
+    refusable_behind_cdn: u64,
+    /// The remedies for logs into which clients can write lines, each with its files.
+    forgeable: BTreeMap<&'static str, Vec<String>>,
     /// The files that were skipped, by their reason.
     skipped: BTreeMap<String, Vec<String>>,
     /// The place of a line that could not be read.
@@ -104,6 +115,9 @@ impl Summary {
         if let Some(line) = log.first_unreadable {
             self.example = format!("line {line} of {}", one_line(name));
         }
+        if let Some(remedy) = log.forgeable() {
+            self.forgeable.entry(remedy).or_default().push(name.to_owned());
+        }
         self.files += 1;
         self.lines += log.lines;
         self.unreadable += log.unreadable;
@@ -138,19 +152,24 @@ impl Summary {
         has_evidence: bool,
         known: impl FnOnce() -> (Standing, Option<Exemption>),
     ) {
-        let is_failure = visit.is_new && (visit.outcome != Outcome::Request || has_evidence);
+        let is_attempt = visit.is_new && (has_evidence || visit.outcome == Outcome::RefusedLogin);
         match (self.sources.get_mut(&Prefix::host(visit.source)), visit.outcome) {
             (source, Outcome::Success) => source.into_iter().for_each(|source| source.has_successes = true),
             (Some(_), _) => self.attempts += u64::from(visit.is_new),
-            (None, _) if is_failure => {
+            (None, _) if is_attempt && Publisher::of(visit.source).is_some() => self.missed.shared += 1,
+            (None, _) if is_attempt => {
                 self.attempts += 1;
-                self.missed.add(
-                    visit.source,
-                    has_evidence || visit.outcome == Outcome::RefusedLogin,
-                    known(),
-                );
+                self.missed.add(visit, known());
             }
             (None, _) => {}
+        }
+    }
+
+    pub(crate) fn add_refusable(&mut self, visit: &Visit) {
+        if Publisher::of(visit.source).is_some() {
+            self.refusable_behind_cdn += 1;
+        } else {
+            self.refusable += 1;
         }
     }
 
@@ -184,12 +203,17 @@ impl Summary {
         let unreadable = (self.unreadable > 0).then(|| {
             format!("{} could not be read, such as {}.", count(self.unreadable, "line"), self.example)
         });
+        let forgeable = self.forgeable.iter().map(|(remedy, files)| {
+            one_line(&format!("Lines of {} lead to no block, since {remedy}.", list(files, "more file")))
+                .into_owned()
+        });
         self.skipped
             .iter()
             .take(MAX_ROWS)
             .map(|(reason, files)| describe_skipped(reason, files))
             .chain(more)
             .chain(unreadable)
+            .chain(forgeable)
             .map(|line| line + "\n")
             .collect()
     }
@@ -259,10 +283,27 @@ impl fmt::Display for Summary {
 }
 
 impl Summary {
+    fn write_refusable(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.refusable > 0 {
+            let percent = (self.stopped + self.refusable) * 100 / self.attempts.max(1);
+            writeln!(
+                f,
+                "A connected web server would have refused {} more itself ({percent} % in all).",
+                self.refusable
+            )?;
+        }
+        if self.refusable_behind_cdn > 0 {
+            let requests = count(self.refusable_behind_cdn, "request");
+            writeln!(f, "A connected web server would have refused {requests} that came through a CDN.")?;
+        }
+        Ok(())
+    }
+
     fn write_blocked(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let attempts = count(self.attempts, "attempt");
         if self.sources.is_empty() {
-            return writeln!(f, "NetGuard would have blocked nobody, after {attempts}.");
+            writeln!(f, "NetGuard would have blocked nobody, after {attempts}.")?;
+            return self.write_refusable(f);
         }
         let at_least = if self.sources.len() == MAX_SOURCES { "at least " } else { "" };
         let (sources, percent) =
@@ -272,9 +313,10 @@ impl Summary {
             "NetGuard would have blocked {at_least}{sources}, and stopped {} of {attempts} ({percent} %).",
             self.stopped
         )?;
+        self.write_refusable(f)?;
         writeln!(
             f,
-            "Attempts are all refused logins, probes and requests answered with 4xx, innocent ones too, and all requests of a\nsource after its first block. Attacks that look like ordinary requests are not counted."
+            "Attempts are refused logins and probes, innocent ones too, and all requests of a source after its first block.\nOrdinary missing pages, and attacks that look like ordinary requests, are not counted."
         )?;
         let mut rows: Vec<_> = self.sources.iter().collect();
         rows.sort_by_key(|(_, blocked)| Reverse(blocked.stopped));

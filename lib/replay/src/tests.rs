@@ -1,8 +1,12 @@
 //! Innocents beside the attackers that they resemble, from their lines to the ledger.
 
 mod applications;
+mod browsers;
+mod daily_guesses;
 mod findings;
+mod openssh;
 mod properties;
+mod shared_names;
 
 use super::*;
 use netguard_core::time::access_log_time;
@@ -10,6 +14,7 @@ use netguard_core::time::access_log_time;
 const SOURCE: &str = "203.0.113.7";
 const NOBODY: [&str; 0] = [];
 const WEB: [&str; 1] = ["203.0.113.7 web 600"];
+const WEB_FOR_A_DAY: [&str; 1] = ["203.0.113.7 web 86400"];
 const SSH: [&str; 1] = ["203.0.113.7 ssh 600"];
 const NAMES: [&str; 9] = ["ann", "bob", "cid", "dan", "eve", "fay", "gus", "hal", "ida"];
 
@@ -80,6 +85,11 @@ fn bare(second: usize, text: &str, status: u16) -> String {
     request(second, text, status).replace("https://shop.example/", "-")
 }
 
+/// Returns lines as curl causes them.
+fn by_program(lines: &str) -> String {
+    lines.replace("https://shop.example/", "-").replace("Mozilla/5.0", "curl/8.5.0")
+}
+
 fn first_block(log: &str) -> Option<Block> {
     replay_with(Replay::default(), &[log]).unwrap().0.into_iter().next()
 }
@@ -113,11 +123,9 @@ fn an_old_password_closes_only_its_service_and_for_a_user_an_hour_at_most() {
     let (found, summary) = replay(&[&lines(0..3, round), &login()]).unwrap();
     assert_eq!(found, [SSH[0], "203.0.113.7 ssh 3600", "203.0.113.7 ssh 3600"]);
     assert!(summary.to_string().contains("These also had successes"));
-    let refusal = format!(
-        "imap-login: Disconnected (auth failed, 1 attempts in 2 secs): user=<ann>, rip={SOURCE}, TLS"
-    );
-    assert_eq!(blocks(&lines(0..9, |n| syslog(n, "dovecot", &refusal))), ["203.0.113.7 mail 600"]);
-    assert_eq!(blocks(&lines(0..200, |n| syslog(n * 300, "dovecot", &refusal))), NOBODY);
+    assert_eq!(blocks(&lines(0..9, |n| mailbox(n, "ann"))), NOBODY, "a phone opens several connections");
+    assert_eq!(blocks(&lines(0..300, |n| mailbox(n * 900, "ann"))), NOBODY, "and retries for days");
+    assert_eq!(blocks(&lines(0..200, |n| mailbox(n, "ann"))), ["203.0.113.7 mail 600"]);
 }
 
 #[test]
@@ -135,12 +143,13 @@ fn a_guessed_password_earns_no_standing() {
 fn planted_images_close_only_websites_and_shared_addresses_are_spared() {
     let images = lines(0..9, |n| request(n, &format!("GET /{}/.env", NAMES[n]), 404));
     assert_eq!(blocks(&images), WEB);
-    assert_eq!(blocks(&(visit() + &images)), WEB);
+    assert_eq!(blocks(&(visit() + &images)), NOBODY);
     assert_eq!(replay(&[&images, &lines(20..26, password)]).unwrap().0, [WEB[0], "203.0.113.7 all 600"]);
     assert_eq!(blocks(&images.replace(SOURCE, "66.249.66.1")), NOBODY);
-    let network = |network: &str| lines(1..10, |host| images.replace(SOURCE, &format!("{network}.{host}")));
+    let scan = by_program(&images);
+    let network = |network: &str| lines(1..10, |host| scan.replace(SOURCE, &format!("{network}.{host}")));
     assert_eq!(blocks(&network("162.158.1")), NOBODY);
-    assert!(blocks(&network("198.18.1")).contains(&"198.18.1.0/24 web 600".to_owned()));
+    assert!(blocks(&network("198.18.1")).concat().contains("198.18.1.0/24 web"));
     let customers = lines(20..120, |host| visit().replace(SOURCE, &format!("198.18.1.{host}")));
     assert!(!blocks(&(customers + &network("198.18.1"))).concat().contains("/24"));
 }
@@ -171,14 +180,14 @@ fn ordinary_words_in_paths_make_no_scanner() {
 #[test]
 fn patient_probes_block_strangers_and_no_visitors() {
     for (text, status, count, pause) in
-        [("GET /.env", 404, 3, 10_000), ("GET /phpmyadmin/", 301, 18, 0), ("POST //xmlrpc.php", 200, 5, 1)]
+        [("GET /.env", 404, 2, 1_000), ("GET /phpmyadmin/", 301, 18, 0), ("POST //xmlrpc.php", 200, 5, 1)]
     {
         let probes = lines(0..count, |n| request(n * pause, text, status));
         assert_eq!(blocks(&probes), WEB, "{text}");
         assert_eq!(blocks(&(visit() + &probes)), NOBODY, "{text}");
     }
-    let probe = request(0, "GET /.env", 404);
-    assert_eq!(blocks(&[&*probe, &visit(), &probe, &probe].concat()), WEB, "the visit has to come first");
+    let [first, second] = ["GET /.env", "GET /.git/config"].map(|probe| request(0, probe, 404));
+    assert_eq!(blocks(&(first + &visit() + &second)), WEB, "the visit has to come first");
     assert_eq!(
         blocks(&lines(0..9, |n| request(n, "POST /xmlrpc.php", 200)).replace("Mozilla", "wp-android")),
         NOBODY
@@ -210,7 +219,7 @@ fn untidy_files_give_the_same_result_and_unreadable_ones_a_cause() {
     let log = lines(0..9, |n| request(n, "GET /.env", 404));
     let (found, summary) = replay(&[&format!("\u{feff}My log\n\n{log}").replace('\n', "\r\n"), ""]).unwrap();
     assert_eq!(found, WEB);
-    assert_eq!((summary.lines, summary.unreadable, summary.attempts, summary.stopped), (11, 1, 9, 6));
+    assert_eq!((summary.lines, summary.unreadable, summary.attempts, summary.stopped), (11, 1, 9, 3));
     for (text, cause) in [
         ("", "empty"),
         ("hello\n", "--program"),

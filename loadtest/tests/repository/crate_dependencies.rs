@@ -11,9 +11,10 @@ use std::{
 const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("netguard-core", &[]),
     ("netguard-applications", &["netguard-core"]),
+    ("netguard-attacks", &["netguard-core"]),
     ("netguard-challenge", &["netguard-core"]),
     ("netguard-access", &["netguard-core"]),
-    ("netguard-detect", &["netguard-suffixes", "netguard-core"]),
+    ("netguard-detect", &["netguard-attacks", "netguard-suffixes", "netguard-core"]),
     ("netguard-intel", &["netguard-suffixes", "netguard-core"]),
     ("netguard-suspects", &["netguard-core"]),
     ("netguard-judge", &["netguard-core", "netguard-suspects"]),
@@ -98,6 +99,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "netguard-responder",
         &[
+            "netguard-attacks",
             "netguard-challenge",
             "netguard-access",
             "netguard-netlink",
@@ -164,8 +166,14 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
 const UNRESTRICTED: &[&str] = &["netguard", "netguard-fuzz", "netguard-lab"];
 
 /// The core, and the crates that are as pure.
-const PURE: [&str; 5] =
-    ["netguard-core", "netguard-detect", "netguard-judge", "netguard-ledger", "netguard-report"];
+const PURE: [&str; 6] = [
+    "netguard-attacks",
+    "netguard-core",
+    "netguard-detect",
+    "netguard-judge",
+    "netguard-ledger",
+    "netguard-report",
+];
 
 /// All dependencies of these crates, including those for building them. None of them does I/O, reads a clock or
 /// draws random numbers, except for the clock of `time`, which the lints forbid.

@@ -52,6 +52,8 @@ pub enum Answer {
         rule: Arc<str>,
     },
     Challenged(Challenge),
+    /// The request is for a secret or has an exploit.
+    Probe,
     /// The client has requested the path that shows whether a site is connected.
     Check {
         client: IpAddr,
@@ -92,9 +94,11 @@ impl Answer {
         match self {
             Self::Pass | Self::Open(_) | Self::Slowed { .. } | Self::Unreadable { passes: true, .. } => 200,
             Self::Challenged(_) | Self::Busy | Self::Throttled { .. } => TOO_MANY_REQUESTS,
-            Self::Check { .. } | Self::Denied { .. } | Self::Blocked { .. } | Self::Unreadable { .. } => {
-                FORBIDDEN
-            }
+            Self::Check { .. }
+            | Self::Denied { .. }
+            | Self::Probe
+            | Self::Blocked { .. }
+            | Self::Unreadable { .. } => FORBIDDEN,
         }
     }
 
@@ -111,6 +115,7 @@ impl Answer {
             Self::Denied { .. } => "denied",
             Self::Challenged(_) => "challenge",
             Self::Busy => "busy",
+            Self::Probe => "probe",
             Self::Check { .. } => "check",
             Self::Open(_) => "open",
             Self::Slowed { .. } => "slowed",
@@ -161,6 +166,7 @@ impl Answer {
             Self::Denied { rule } => {
                 format!("this website is not available from your address (access rule {rule})\n")
             }
+            Self::Probe => "this request looks like an attack, and was refused\n".to_owned(),
             Self::Check { client } => format!("{}, and sees you as {client}\n", Proxy::CHECK_ANSWER),
             Self::Challenged(challenge) => challenge.page(),
             Self::Busy => {

@@ -43,6 +43,9 @@ pub struct ForwardAuthConfig {
     /// The published addresses of containers whose nginx has the lines without Lua, such as `127.0.0.1:443`. NetGuard keeps the
     /// files of blocks for them, and checks there that they are connected.
     pub nginx_containers: Vec<SocketAddr>,
+    /// The abstract socket at which the sensor of this host answers.
+    #[serde(skip)]
+    pub sensor_socket: String,
 }
 
 /// `on` or `off`.
@@ -85,6 +88,7 @@ impl Default for ForwardAuthConfig {
             on_error: OnError::default(),
             nginx_config: netguard_access::nginx::USUAL_FILE.into(),
             nginx_containers: Vec::new(),
+            sensor_socket: String::new(),
             challenge: ChallengeBlocked::Off,
         }
     }

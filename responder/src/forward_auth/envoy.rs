@@ -38,8 +38,9 @@ impl Authorization for Responder {
         // Envoy sends the address of its own client. That is the client if no header of a trusted proxy names
         // another one.
         let named = check.header(self.config.header.as_str());
-        let [agent, accept, languages, cookies] =
-            &["user-agent", "accept", "accept-language", "cookie"].map(|name| joined(check.header(name)));
+        let [agent, accept, languages, cookies, fetch_site] =
+            &["user-agent", "accept", "accept-language", "cookie", "sec-fetch-site"]
+                .map(|name| joined(check.header(name)));
         let visit = netguard_challenge::Request {
             host: &check.host,
             method: &check.method,
@@ -49,7 +50,8 @@ impl Authorization for Responder {
             languages,
             cookies,
         };
-        let answer = self.decide(LastHop::ClientOfEnvoy(source), named, &visit, Querier::Other);
+        let answer =
+            self.decide(LastHop::ClientOfEnvoy(source), named, (&visit, fetch_site), Querier::Other).await;
         Ok(Response::new(response_for(&answer)))
     }
 }

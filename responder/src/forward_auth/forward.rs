@@ -1,9 +1,11 @@
 //! Forward authentication over HTTP, for nginx, Traefik, Caddy, Envoy's HTTP service, and other proxies that
 //! evaluate the status.
 
-use super::{Answer, ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics, OnError, websites::Querier};
+use super::{
+    Answer, ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics, OnError, screening, websites::Querier,
+};
 use crate::clock::now;
-use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode, header};
+use http::{HeaderName, HeaderValue, Method, Response, StatusCode, header, request::Parts};
 use netguard_access::{Proxy, nginx::USUAL_FILE};
 use netguard_challenge::Request as Visit;
 use netguard_core::forward_auth::{ClientAddressError, client_behind};
@@ -42,11 +44,11 @@ pub(super) enum LastHop {
 
 impl Responder {
     /// Decides about a request that a proxy received, with the values of the header that names the client.
-    pub(super) fn decide<'a>(
+    pub(super) async fn decide<'a>(
         &self,
         last_hop: LastHop,
         values: impl DoubleEndedIterator<Item = &'a [u8]>,
-        visit: &Visit<'_>,
+        (visit, fetch_site): (&Visit<'_>, &str),
         querier: Querier,
     ) -> Answer {
         let began = Instant::now();
@@ -68,7 +70,8 @@ impl Responder {
         let answer = match client {
             Ok(client) => {
                 web.websites().record(visit, querier, now);
-                web.decide(self.forward_auth.decide(client, now), client, visit, now)
+                let answer = web.decide(self.forward_auth.decide(client, now), client, visit, now);
+                self.screen(answer, client, visit, fetch_site).await
             }
             Err(why) => Answer::Unreadable { why, passes: self.config.on_error == OnError::Pass },
         };
@@ -76,14 +79,27 @@ impl Responder {
         answer
     }
 
-    pub(super) fn answer_http<B>(&self, request: &Request<B>, peer: IpAddr) -> Response<Body> {
+    /// Refuses a probe that would pass. The sensor is queried in every mode, since it learns what foreign pages cause.
+    async fn screen(&self, answer: Answer, client: IpAddr, visit: &Visit<'_>, fetch_site: &str) -> Answer {
+        if matches!(answer, Answer::Pass | Answer::Slowed { .. })
+            && !visit.target.is_empty()
+            && let Some(query) = screening::query_about(client, visit, fetch_site)
+            && screening::is_refused(&self.config.sensor_socket, &query).await
+            && self.forward_auth.web().screens(client)
+        {
+            return Answer::Probe;
+        }
+        answer
+    }
+
+    pub(super) async fn answer_http(&self, request: &Parts, peer: IpAddr) -> Response<Body> {
         // Proxies always name a client, so no visitor can cause this.
-        let is_own = self.config.trusts(peer) && !request.headers().contains_key(&self.config.header);
-        if is_own && request.method() == Method::DELETE && request.uri().path() == Proxy::CHECK_PATH {
+        let is_own = self.config.trusts(peer) && !request.headers.contains_key(&self.config.header);
+        if is_own && request.method == Method::DELETE && request.uri.path() == Proxy::CHECK_PATH {
             self.forward_auth.web().websites().forget();
             return response_for(&Answer::Pass, false);
         }
-        let named = request.headers().get_all(&self.config.header);
+        let named = request.headers.get_all(&self.config.header);
         let values: Vec<&[u8]> = named.iter().map(HeaderValue::as_bytes).collect();
         let texts = [
             "x-forwarded-host",
@@ -93,23 +109,26 @@ impl Responder {
             "accept",
             "accept-language",
             "cookie",
+            "sec-fetch-site",
         ]
-        .map(|name| joined(request.headers().get_all(name).iter().map(HeaderValue::as_bytes)));
-        let [host, method, target, agent, accept, languages, cookies] = &texts;
+        .map(|name| joined(request.headers.get_all(name).iter().map(HeaderValue::as_bytes)));
+        let [host, method, target, agent, accept, languages, cookies, fetch_site] = &texts;
         let visit = Visit { host, method, target, agent, accept, languages, cookies };
-        let is_auth_request = request.uri().path() == NGINX;
-        let answer = self.decide(
-            LastHop::Querier(peer),
-            values.into_iter(),
-            &if self.config.may_query(peer) { visit } else { Visit::default() },
-            querier(&self.config, request.uri().path(), peer),
-        );
+        let is_auth_request = request.uri.path() == NGINX;
+        let answer = self
+            .decide(
+                LastHop::Querier(peer),
+                values.into_iter(),
+                (&if self.config.may_query(peer) { visit } else { Visit::default() }, fetch_site),
+                querier(&self.config, request.uri.path(), peer),
+            )
+            .await;
         if is_auth_request && self.config.may_query(peer) {
             self.forward_auth.record_nginx();
         }
         let mut response = response_for(&answer, is_auth_request);
         // Traefik removes this header before it queries, and takes it back from here for the site.
-        if let Some(host) = request.headers().get(HOST).filter(|_| answer.passes() && !is_auth_request) {
+        if let Some(host) = request.headers.get(HOST).filter(|_| answer.passes() && !is_auth_request) {
             response.headers_mut().insert(HOST, host.clone());
         }
         response

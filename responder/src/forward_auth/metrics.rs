@@ -43,6 +43,7 @@ impl ForwardAuthMetrics {
             "denied",
             "challenge",
             "busy",
+            "probe",
             "check",
         ] {
             drop(self.requests.get_or_create(&AnswerLabel { answer }));

@@ -108,7 +108,9 @@ async fn serve(responder: Responder, listener: HttpListener, drain: Drain) {
             if request.uri().path() == PATH && request.version() == http::Version::HTTP_2 {
                 return answer_envoy(authorizer, request, peer).await;
             }
-            let answer = responder.answer_http(&request, peer.remote.ip());
+            let (head, body) = request.into_parts();
+            let answer = responder.answer_http(&head, peer.remote.ip()).await;
+            let request = Request::from_parts(head, body);
             // Some proxies forward their client's body, whatever the method is.
             if discard_body(request).await { answer } else { with_connection_close(answer) }
         }

@@ -30,6 +30,8 @@ pub struct WebAccess {
     pub never: AddressSet,
     /// Whether there is any rule or site.
     pub is_in_use: bool,
+    /// The clients whose probes pass. `None` if those of all clients do.
+    pub unscreened: Option<AddressSet>,
 }
 
 #[derive(Debug)]
@@ -90,6 +92,15 @@ impl Web {
     /// Returns the blocks that the firewall leaves open, if they have changed. There are none until a proxy can show the challenge.
     pub(crate) fn take_challenged(&self) -> Option<BTreeSet<DecisionId>> {
         self.has_described.load(Ordering::Relaxed).then(|| self.blocks().take_changed())?
+    }
+
+    /// Whether the policy has the probes of a client refused.
+    pub(super) fn screens(&self, client: IpAddr) -> bool {
+        let access = self.access();
+        access
+            .unscreened
+            .as_ref()
+            .is_some_and(|spared| !spared.contains(client) && !access.never.contains(client))
     }
 
     /// Completes the answer that the decisions about a client give.

@@ -62,7 +62,10 @@ impl<B: Backend> Service<B> {
         if self.stored.unconfirmed.as_ref().unwrap_or(&self.enforcer.mirror).position().is_none() {
             return;
         }
-        if self.access.applied.is_none() || self.access.rules.is_in_use() {
+        if self.access.applied.is_none()
+            || self.access.rules.is_in_use()
+            || self.access.rules.refuses_probes()
+        {
             self.apply_access();
         }
         self.report_access(now());

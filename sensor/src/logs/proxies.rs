@@ -107,10 +107,12 @@ impl Proxies {
             if at < first && matches!(self.client_of(request), Client::Direct(_)) && !self.has_attack(request)
             {
                 self.add_ordinary(log, request, at);
+                let mut history = self.witness.logins.lock();
                 // A path is reported once, so earlier posts must not use that up.
                 if *request.method != *b"POST" {
-                    self.witness.logins.lock().standings.on_request(request, log.id().0, None, at);
+                    history.standings.on_request(request, log.id().0, None, at);
                 }
+                history.learn_password(request, at);
             }
         });
     }

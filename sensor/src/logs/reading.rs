@@ -63,6 +63,7 @@ pub struct LogReading {
     /// Disconnects when the engine's thread has ended.
     engine: Mutex<mpsc::Receiver<()>>,
     stop_engine: Arc<Notify>,
+    witness: Arc<Witness>,
 }
 
 impl LogReading {
@@ -96,7 +97,7 @@ impl LogReading {
             logs: sources.logs(),
             positions,
             queue,
-            witness,
+            witness: witness.clone(),
             watched,
             geoip: config.geoip.clone(),
             kept: Some(kept),
@@ -123,13 +124,19 @@ impl LogReading {
             }
             drop(running);
         })?;
-        Ok(Self { sources, engine: Mutex::new(engine), stop_engine })
+        Ok(Self { sources, engine: Mutex::new(engine), stop_engine, witness })
     }
 
     /// Starts the configured listeners for logs, which run until `drain` begins, and returns their addresses. A
     /// listener that cannot be started is reported as a log that cannot be read.
     pub fn listen(&self, config: &LogsConfig, drain: &Drain) -> Vec<SocketAddr> {
         listeners::start(config, &self.sources.sink(), drain)
+    }
+
+    /// Answers the responder of this host about suspicious requests, until `drain` begins.
+    pub fn screen_requests(&self, data_dir: &Path, drain: &Drain) {
+        let name = netguard_core::screening::socket_name(data_dir);
+        drain.spawn_until_drain(super::screening::serve(name, self.witness.logins.clone()));
     }
 
     /// Returns all logs that are read, or that should be.

@@ -72,6 +72,8 @@ pub struct Visit {
     pub outcome: Outcome,
     /// False for further lines about one SSH connection.
     pub is_new: bool,
+    /// Whether a client can have written the whole line, so that it leads to no block.
+    pub is_forgeable: bool,
     pub(super) client_port: Option<u16>,
 }
 
@@ -114,6 +116,8 @@ struct Parser {
     shift: Duration,
     connections: LaneTable<(IpAddr, u32), Timestamp, 1>,
     lacks_times: bool,
+    /// The remedy, if clients can have written lines.
+    forgeable: Option<&'static str>,
     /// `None` after the first step forward.
     steps_back: Option<u64>,
 }
@@ -165,9 +169,16 @@ impl SavedLog {
             shift: Duration::ZERO,
             connections: LaneTable::new(rand::random()),
             lacks_times: false,
+            forgeable: None,
             steps_back: Some(0),
         };
         Ok(Self { input, buffer: Vec::new(), parser, lines: 0, unreadable: 0, first_unreadable: None })
+    }
+
+    /// Returns the remedy if clients can have written lines so far.
+    #[must_use]
+    pub const fn forgeable(&self) -> Option<&'static str> {
+        self.parser.forgeable
     }
 
     /// Returns the next line of a known program, or `None` at the end.
@@ -264,8 +275,13 @@ impl Parser {
                 (self.recognise(line).ok_or(Skipped::Unreadable)?, line, None)
             };
         let login;
+        let mut forgeable = None;
         let (known, login_time) = if let Some(program) = Program::from_name(name.as_bytes()) {
-            (self.readers.of(program, &self.format).read(text), None)
+            let reader = self.readers.of(program, &self.format);
+            let known = reader.read(text);
+            forgeable = reader.forgeable();
+            self.forgeable = self.forgeable.or(forgeable);
+            (known, None)
         } else {
             let application = application_of(name.as_bytes()).ok_or(Skipped::Unreadable)?;
             login = application.log.read(text).ok_or(Skipped::Irrelevant)?;
@@ -298,6 +314,7 @@ impl Parser {
                     Outcome::Request
                 },
                 is_new: true,
+                is_forgeable: forgeable.is_some(),
                 client_port: request.port,
             }),
             KnownLine::AcceptedLogin(login) => self.visit(login, Outcome::Success, process, at),
@@ -356,7 +373,7 @@ impl Parser {
                 (22, at.since(std::mem::replace(last, at)) > LOGIN_TIME)
             }
         };
-        Some(Visit { source, port, outcome, is_new, client_port: login.port })
+        Some(Visit { source, port, outcome, is_new, is_forgeable: false, client_port: login.port })
     }
 }
 

@@ -168,7 +168,7 @@ impl AttackDetectors {
             witness.add_repetition(flow.source, at);
         }
         if refusal == Some(WebRefusal::Corrected) {
-            evidence.add_web_login(flow, Class::FirstLogin, at);
+            evidence.add_web_login(flow, Class::LikelyLogin, at);
         }
         let attacks = self.attacks(flow.source, http);
         let matches: Vec<_> = self.rule_matches(http, is_proven).collect();
@@ -201,7 +201,8 @@ impl AttackDetectors {
                 witness.count_attack(flow.source, AttackDetector::page_hash(request), Observer::Payload, at)
             })
         {
-            facts(attacks, http).for_each(|sign| add_sign(evidence, flow, sign, at));
+            let sender = self.logins.lock().standings.sender(flow.source, &web_request(http), true, at);
+            facts(sender.counted(attacks), http).for_each(|sign| add_sign(evidence, flow, sign, at));
         }
         if is_costly {
             evidence.add_fact(flow, Fact::SlowConnection, at);

@@ -22,6 +22,7 @@ mod nginx_logins;
 mod one_host;
 mod outcomes;
 mod own_application;
+mod refused_probes;
 mod services;
 mod sizes;
 mod slow_rule;

@@ -1,5 +1,6 @@
 //! Publishes the access rules, the sites and their addresses to all subscribers.
 
+use super::screening::Screening;
 use bytes::Bytes;
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
@@ -32,6 +33,7 @@ struct Published {
     responders: Option<BTreeSet<String>>,
     /// What is the same for all hosts.
     common: v1::AccessSettings,
+    screening: Screening,
 }
 
 #[derive(Debug, Default)]
@@ -107,7 +109,7 @@ impl Published {
     fn of(ledger: &Ledger, before: Option<&Self>) -> Self {
         let (policy, access) = (ledger.policy(), ledger.access());
         if policy.access.is_empty() && policy.trusted.fronts.is_empty() && access.keys.is_empty() {
-            return Self::default();
+            return Self { screening: Screening::of(policy), ..Self::default() };
         }
         let encode = |ranges: &SourceRanges| {
             ranges.0.iter().map(|(source, set)| (source.to_string(), set.to_bytes().into())).collect()
@@ -134,6 +136,7 @@ impl Published {
             policy: policy.clone(),
             trials: access.trials.iter().map(|(name, it)| (name.clone(), it.clone())).collect(),
             common,
+            screening: Screening::of(policy),
         }
     }
 
@@ -221,6 +224,8 @@ impl AccessFeed {
         }
         if !self.answers_proxies {
             (settings.keys, settings.sites) = Default::default();
+        } else if published.screening.applies_to(host) {
+            (settings.refuses_probes, settings.unscreened) = (true, published.screening.spared.clone());
         }
         Some(Box::new(settings))
     }

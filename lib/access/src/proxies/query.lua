@@ -11,6 +11,7 @@ local function query(socket, client, host, method, target, header, path)
         .. line("User-Agent", (header("user-agent") or ""):sub(1, 512))
         .. line("Accept", (header("accept") or ""):sub(1, 512))
         .. line("Accept-Language", (header("accept-language") or ""):sub(1, 512))
+        .. line("Sec-Fetch-Site", (header("sec-fetch-site") or ""):sub(1, 16))
         .. line("Cookie", table.concat(cookies, ";"):sub(-1024)) .. "\r\n"))
     local status = tonumber(assert(socket:receive("*l")):match("^HTTP/1.1 (%d+)"))
     local headers = {}

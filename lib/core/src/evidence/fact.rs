@@ -193,6 +193,8 @@ Answered = "answered",
     Served = "served",
     /// The record is about a website whose ordinary visitors mostly come through such sources.
     Gateway = "gateway",
+    /// Requests among the evidence that a page of another site can have made a browser send.
+    PageRequest = "page_request",
     /// The source is a pod on the sensor's node, and the record has the sign of its scan. If the node's runtime has recorded the
     /// pod, `peer` is `NAMESPACE/POD`, and the sign's `name` its uid.
     PodScan = "pod_scan",

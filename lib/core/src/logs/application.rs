@@ -35,6 +35,10 @@ pub enum Meaning {
     Refused,
     /// A right password, or a request that succeeds only after a login.
     Accepted,
+    /// The response to a right password, which a client can also get without one.
+    Likely,
+    /// A refusal, unless the client has had a token from this application, which may have expired.
+    RefusedOrExpired,
     /// A refusal, unless an accepted request to the same application follows.
     Pending,
     /// The login that was redirected just before was refused.

@@ -54,6 +54,8 @@ pub enum LoginMessage {
     Announcement,
     /// The end of the connection after at least one refused login.
     End,
+    /// The result of an attempt that another server may have passed on for one of its users.
+    PassedOn,
     /// A client that has not logged in tried to send mail to another domain.
     Relay,
 }

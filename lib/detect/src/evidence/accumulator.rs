@@ -364,7 +364,9 @@ impl Accumulator {
             || self.used_services.is_of_call(&flow, observation.at)
             || is_stream(observation, fact)
             || matches!(fact, Fact::Refused | Fact::Silent)
-                && self.used_services.is_retry(&flow, observation.at)
+                && (self.used_services.is_retry(&flow, observation.at)
+                    || self.used_services.may_be_passive(&flow)
+                        && self.logins.lock().standings.may_be_at_passive_port(flow.source, observation.at))
             || self.is_excused_by_remote_host(observation, fact)
         {
             return;

@@ -442,3 +442,33 @@ fn an_inside_source_is_served_by_working_connections_and_by_checks_but_not_by_at
     );
     assert!(!is_served(inside, 22, every(2_000, 3, FlowEvent::Ended(refused_login(1)))));
 }
+
+#[test]
+fn the_passive_ports_of_ftp_are_no_scan_for_a_client_that_has_logged_in() {
+    use crate::{
+        logins::{AccountName, Observer, SharedLogins},
+        standing::Realm,
+    };
+    let failures = |has_logged_in: bool, ports: std::ops::Range<u16>| {
+        let (mut evidence, logins) = (accumulator(MonitoredNetworks::Any), SharedLogins::new(1));
+        evidence.share_logins(logins.clone());
+        let client = address(7);
+        evidence.observe(&observation(0, client, 1, 21, FlowEvent::Handshake));
+        if has_logged_in {
+            logins.lock().standings.add_login(
+                (client, Realm::Ftp),
+                AccountName::of(b"ftp"),
+                Observer::Log,
+                ms(0),
+            );
+        }
+        ports.for_each(|port| evidence.observe(&observation(1, client, 1, port, FlowEvent::Refused)));
+        sources(&evidence.flush(ms(100))).iter().map(|record| record.counters.get(Fact::Refused)).sum::<u64>()
+    };
+    assert_eq!([true, false].map(|has_logged_in| failures(has_logged_in, 40_000..40_050)), [0, 50]);
+    assert_eq!(
+        [failures(true, 101..151), failures(true, 40_000..40_500)],
+        [50, 300],
+        "a scanner that logs in"
+    );
+}

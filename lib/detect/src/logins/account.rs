@@ -1,6 +1,6 @@
 //! Compares a refused login with the earlier ones of the same source and account.
 
-use super::{Credential, LoginEvent, Outcome, service::Clients};
+use super::{Credential, LoginEvent, Observer, Outcome, service::Clients};
 use crate::{
     pace::{Allowance, Timer},
     standing::GUESSING_FROM,
@@ -74,7 +74,7 @@ impl Account {
             self.refused.rotate_right(1);
             self.refused[0] = Some(digest);
         }
-        let is_unusual = self.has_unusual_pace(event.service.clients(), event.at);
+        let is_unusual = self.has_unusual_pace(event);
         match (self.last.replace(event.credential), event.credential) {
             (Some(_), Credential::Plain(_)) if self.refused[1].is_some() => Repetition::Guess,
             _ if self.was_accepted => Repetition::Outdated,
@@ -93,16 +93,18 @@ impl Account {
         }
     }
 
-    fn has_unusual_pace(&mut self, clients: Clients, at: Timestamp) -> bool {
+    fn has_unusual_pace(&mut self, event: &LoginEvent) -> bool {
+        let at = event.at;
         let is_regular_attempt = self.attempts.is_regular(at);
         if at.since(self.rounds.last) < ROUND {
             return false;
         }
         let is_regular = self.rounds.is_regular(at) || is_regular_attempt;
         let is_frequent = self.allowance.is_exceeded(POLLING, POLLING_LEAD, at);
-        match clients {
+        match event.service.clients() {
             Clients::Interactive => is_frequent || !is_regular,
-            Clients::Polling => is_frequent,
+            // The retries in a log have a daily allowance instead.
+            Clients::Polling => is_frequent && event.observer != Observer::Log,
             Clients::Web => is_frequent && !is_regular,
             Clients::Programs => false,
         }

@@ -14,8 +14,6 @@ const DAY: Duration = Duration::from_secs(86_400);
 const RETRY: Duration = MINUTE;
 const RETRY_OF_PROGRAMS: Duration = Duration::from_secs(10);
 const RETRIES_AHEAD: u32 = 10;
-/// Logins at an application that names no account explain earlier refusals at this pace, and may be ahead by a day.
-const UNNAMED_LOGIN: Duration = Duration::from_secs(7_200);
 
 /// What a source's entries at one service depend on.
 #[derive(Debug, Default)]
@@ -56,17 +54,16 @@ impl ClientTries {
             return None;
         }
         self.unanswered = self.unanswered.checked_sub(1)?;
-        let is_first = match event.account {
-            Some(_) => event.at.since(account.first_login_at) >= DAY,
-            None if event.service.is_application() => {
-                !account.retries.is_exceeded(UNNAMED_LOGIN, DAY, event.at)
-            }
-            None => true,
+        let class = match event.account {
+            Some(_) if event.at.since(account.first_login_at) < DAY => Class::Login,
+            // A client may have added the line, or have logged in to an account of its own.
+            None if event.service.is_application() => Class::LikelyLogin,
+            _ => Class::FirstLogin,
         };
-        if is_first {
+        if class == Class::FirstLogin {
             account.first_login_at = event.at;
         }
-        Some(entry(if is_first { Class::FirstLogin } else { Class::Login }, event, self.port, 1))
+        Some(entry(class, event, self.port, 1))
     }
 
     /// Returns the entry for the name, which judges count once, and that for further tries.
@@ -103,7 +100,7 @@ impl AccountTries {
     /// Returns the number of tries in a refusal, without the first one under its name.
     fn further_tries(&mut self, event: &LoginEvent) -> u8 {
         let tries = match event.outcome {
-            _ if !event.credential.is_password() => 1,
+            _ if event.credential == Credential::Key => 1,
             Outcome::Refused { logins: logins @ 1.. } => {
                 let counted = self.undecided.min(1);
                 self.undecided -= counted;
@@ -144,6 +141,10 @@ impl AccountTries {
         if attempt == Attempt::Guess || is_hasty {
             return Some(Class::Password);
         }
-        (event.service == LoginService::Ssh && event.observer == Observer::Log).then_some(Class::Job)
+        match (event.observer, event.service.clients()) {
+            (Observer::Log, Clients::Interactive) => Some(Class::Job),
+            (Observer::Log, Clients::Polling) => Some(Class::Retry),
+            _ => None,
+        }
     }
 }

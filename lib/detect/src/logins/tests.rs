@@ -7,7 +7,7 @@ const REFUSED: Outcome = Outcome::Refused { logins: 1 };
 
 fn event(service: LoginService, account: u64, outcome: Outcome, second: u64) -> LoginEvent {
     let endpoint = Service { address: [192, 0, 2, 2].into(), protocol: Protocol::TCP, port: 22 };
-    let account = Some(AccountName { exact: account + 1, stored: account.try_into().unwrap() });
+    let account = Some(AccountName { exact: account + 1, stored: account.try_into().unwrap(), domain: None });
     LoginEvent {
         source: [198, 51, 100, 7].into(),
         service,
@@ -44,8 +44,8 @@ fn one_account_counts_only_at_a_pace_that_the_clients_of_its_service_do_not_have
         (&[5, 20, 875], [false; 4]),
         (&[121, 479, 300], [false; 4]),
         (IRREGULAR, [true, false, false, false]),
-        (&[90], [true, true, false, false]),
-        (&[70, 105], [true, true, true, false]),
+        (&[90], [true, false, false, false]),
+        (&[70, 105], [true, false, true, false]),
     ];
     for (pauses, expected) in cases {
         let all = [SSH, MAIL, LoginService::Web, LoginService::Devices];

@@ -3,6 +3,7 @@
 mod catalogued;
 mod lines;
 mod login_answers;
+mod old_credentials;
 mod payloads;
 mod posts;
 mod redirects;
@@ -11,6 +12,7 @@ mod refused_users;
 mod tests;
 
 pub(crate) use catalogued::Catalogued;
+pub(super) use old_credentials::Prompts;
 pub use payloads::WebRefusal;
 
 use super::LoginHistory;

@@ -122,6 +122,8 @@ impl LogFacts {
         Some(LogFact {
             service: Some(service),
             user: AccountName::of(login.user),
+            further_passwords: u8::try_from(login.attempts).unwrap_or(u8::MAX).clamp(1, FORGIVEN_PASSWORDS)
+                - 1,
             ..LogFact::new(login.source, at, LogFinding::RefusedLogin { total: new, new, credential })
         })
     }
@@ -207,7 +209,9 @@ impl LogFacts {
     }
 }
 
-fn http_request<'a>(request: &'a LoggedRequest<'_>) -> HttpRequest<'a> {
+/// Returns the fields of a logged request in which attacks are sought.
+#[must_use]
+pub fn http_request<'a>(request: &'a LoggedRequest<'_>) -> HttpRequest<'a> {
     HttpRequest {
         method: &request.method,
         target: &request.target,

@@ -152,7 +152,12 @@ pub fn read_line<'a>(program: Program, format: &AccessFormat, text: &'a [u8]) ->
 
 /// Returns the services whose readers find a request or a login in a line.
 pub fn writers_of(text: &[u8], format: &AccessFormat) -> impl Iterator<Item = &'static Service> {
+    // Its format `common` begins like that of nginx, but has no escapes.
+    let is_traefik = !format.is_configured() && traefik::is_common(text);
     SERVICES.iter().filter(move |service| {
+        if is_traefik {
+            return service.reader == Some(Program::Traefik);
+        }
         let known = service.reader.map(|program| read_line(program, format, text));
         !matches!(known, None | Some(KnownLine::Other | KnownLine::NotUnderstood))
     })

@@ -12,6 +12,12 @@ use std::net::IpAddr;
 
 /// Messages about the end of a connection, up to the client.
 const ENDS: [&[u8]; 3] = [b"Connection closed by ", b"Connection reset by ", b"Disconnected from "];
+/// The same with a reason after the client.
+const ENDS_WITH_REASON: [&[u8]; 3] = [
+    b"Disconnecting authenticating user ",
+    b"Connection from authenticating user ",
+    b"ssh_dispatch_run_fatal: Connection from authenticating user ",
+];
 /// The name of the protocol after the client, without its version.
 const PROTOCOL: &[u8] = b" ssh";
 /// Reasons why an existing user may not log in.
@@ -46,7 +52,7 @@ pub(super) fn repeated(text: &[u8]) -> Option<(u32, &[u8])> {
 }
 
 fn read_message(text: &[u8]) -> KnownLine<'_> {
-    let text = text.strip_prefix(b"error: ").unwrap_or(text);
+    let text = text.strip_prefix(b"error: ").or(text.strip_prefix(b"fatal: ")).unwrap_or(text);
     if let Some(rest) = text.strip_prefix(b"Failed ") {
         return read_result(rest).map_or(KnownLine::NotUnderstood, KnownLine::RefusedLogin);
     }
@@ -67,6 +73,10 @@ fn read_message(text: &[u8]) -> KnownLine<'_> {
         split_client(rest, b"").map(|(_, client)| login(b"root", client, LoginMessage::Announcement))
     } else if let Some(rest) = ENDS.iter().find_map(|start| text.strip_prefix(*start)) {
         return read_end(rest);
+    } else if let Some(rest) = ENDS_WITH_REASON.iter().find_map(|start| text.strip_prefix(*start)) {
+        // The user exists, so the client's own text can only follow the address.
+        let client = memmem::find(rest, b": ").and_then(|end| rest.get(..end));
+        named(client.or(rest.strip_suffix(b" timed out")).unwrap_or(rest), b"", LoginMessage::End)
     } else if let Some(rest) = text.strip_prefix(b"User ") {
         return read_refusal(rest).map_or(KnownLine::Other, KnownLine::RefusedLogin);
     } else {

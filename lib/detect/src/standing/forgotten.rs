@@ -1,6 +1,6 @@
 //! Erases the standing of addresses on an admin's request.
 
-use super::{Standings, successes::REALMS};
+use super::{Realm, Standings, successes::REALMS};
 use crate::{account_name::stored_digest, lanes::LaneTable};
 use netguard_core::{net::Prefix, standing::holder, time::Timestamp};
 use std::{hash::Hash, net::IpAddr};
@@ -26,7 +26,7 @@ impl Standings {
         self.is_changed |= done != self.forgotten;
         for (source, _) in requests.iter().filter(|(source, at)| !done.contains(&(digest(*source), *at))) {
             let source = holder(*source);
-            REALMS.into_iter().for_each(|realm| erase(&mut self.logins, (source, realm)));
+            REALMS.into_iter().chain([Realm::Web]).for_each(|realm| erase(&mut self.logins, (source, realm)));
             erase(&mut self.visitors, source);
             erase(&mut self.strangers, source);
             self.inside.erase(Prefix::containing(source, 64));

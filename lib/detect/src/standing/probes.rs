@@ -1,11 +1,9 @@
 //! Chooses the class of a client's probe by its earlier requests.
 
-use super::{
-    paths::{File, SoughtPath},
-    sites::page_length,
-};
+use super::sites::page_length;
 use crate::{lanes::LaneTable, pace::Allowance};
 use memchr::memmem;
+use netguard_attacks::{File, SoughtPath};
 use netguard_core::{balance::Class, logs::LoggedRequest, standing::holder, time::Timestamp};
 use std::time::Duration;
 
@@ -63,10 +61,6 @@ pub(super) struct Probes {
     calls: Allowance,
 }
 
-pub(super) fn has_referrer(request: &LoggedRequest<'_>) -> bool {
-    request.referrer.starts_with(b"http")
-}
-
 impl Probes {
     pub(super) fn add_page(&mut self, path: u64) {
         let page = (path & 0xffff) as u16;
@@ -100,11 +94,7 @@ impl Probes {
             self.redirected_at = at;
         }
         let is_reload = at.since(std::mem::replace(&mut self.missed_at, at)) <= SEARCH_PAUSE && !is_new;
-        Some(match (has_referrer(request), is_reload) {
-            (true, _) => Class::LinkedSecret,
-            (false, false) => Class::Secret,
-            (false, true) => Class::SecretAgain,
-        })
+        Some(if is_reload { Class::Doubtful } else { Class::Secret })
     }
 
     /// Classifies a post to `xmlrpc.php`, which answers apps and guessers with 200. Guessers always get the same text.
@@ -146,6 +136,6 @@ impl Probes {
     }
 
     pub(super) fn on_repeat(&mut self, at: Timestamp) -> Option<Class> {
-        self.repeats.is_exceeded(MONITORING, MONITORING_LEAD, at).then_some(Class::Repeat)
+        self.repeats.is_exceeded(MONITORING, MONITORING_LEAD, at).then_some(Class::Doubtful)
     }
 }

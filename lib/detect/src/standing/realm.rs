@@ -12,6 +12,8 @@ pub enum Realm {
     Ftp,
     Mysql,
     Postgresql,
+    /// HTTP Basic and tokens. Websites make no users.
+    Web,
 }
 
 impl From<AccountService> for Realm {

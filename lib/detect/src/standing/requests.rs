@@ -1,15 +1,14 @@
 //! Distinguishes visitors of websites from strangers that probe them.
 
 use super::{
-    MAX_STRANGERS, Standings, Stranger, day_of,
-    paths::{SoughtPath, digest, is_literal},
-    probes::has_referrer,
+    LastVisit, MAX_STRANGERS, Sender, Standings, Stranger, day_of,
     sites::{Site, page_length},
 };
 use crate::{
-    logs::{LogFinding, is_login_page},
+    logs::{LogFinding, http_request, is_login_page},
     web::{PAGE_PARTS, path_of},
 };
+use netguard_attacks::{ListedWord, SoughtPath, digest, is_literal};
 use netguard_core::{
     balance::Class,
     logs::LoggedRequest,
@@ -24,24 +23,31 @@ use std::time::Duration;
 pub(super) const MAX_SERVED: usize = 16_384;
 /// Successful requests or connections that make a program a visitor.
 pub(crate) const VISITOR_FROM: u8 = 20;
-const DAY: Duration = Duration::from_secs(86_400);
+pub(super) const DAY: Duration = Duration::from_secs(86_400);
 
 /// Whether a request has loaded an image, a style or a script for a page, as only browsers do.
 #[must_use]
 pub fn is_page_part(request: &LoggedRequest<'_>) -> bool {
-    is_success(request)
-        && has_referrer(request)
-        && PAGE_PARTS.iter().any(|end| path_of(&request.target).ends_with(end))
+    is_success(request) && request.referrer.starts_with(b"http") && has_name_of_page_part(request)
+}
+
+fn has_name_of_page_part(request: &LoggedRequest<'_>) -> bool {
+    PAGE_PARTS.iter().any(|end| path_of(&request.target).ends_with(end))
 }
 
 const fn is_success(request: &LoggedRequest<'_>) -> bool {
     matches!(request.status, 200..=299 | 304)
 }
 
+fn is_call(request: &LoggedRequest<'_>) -> bool {
+    *request.method == *b"POST" && path_of(&request.target).ends_with(b"/xmlrpc.php") && request.status < 500
+}
+
 /// A request with what is known about its path and its client.
 struct Visit<'a> {
     request: &'a LoggedRequest<'a>,
     path: SoughtPath,
+    log: usize,
     site: Site,
     standing: Standing,
     at: Timestamp,
@@ -53,7 +59,9 @@ enum Answer {
     Missing,
     /// The client has got the same page for other paths, but the site is not known to do that.
     LikelyMissing,
-    /// An error of the server, or a refusal of something that it has.
+    /// An error of the server, at a path that it has never served.
+    Failed,
+    /// Any other error, or a refusal of something that the server has.
     Other,
 }
 
@@ -66,10 +74,14 @@ impl Standings {
         found: Option<&mut LogFinding>,
         at: Timestamp,
     ) -> Option<LogFinding> {
+        if !request.agent.is_empty() {
+            self.sites.add_agent(log);
+        }
         let path = SoughtPath::of(path_of(&request.target));
         let visit = Visit {
             request,
             path,
+            log,
             site: self.sites.site(request, log),
             standing: self.of(request.source, at),
             at,
@@ -86,6 +98,8 @@ impl Standings {
             return Some(LogFinding::UnknownLogin);
         }
         let entry = self.classify(&visit, before);
+        // A post to xmlrpc.php is a guess, whoever has caused it.
+        let entry = entry.filter(|_| is_call(request) || self.sender_of(request, log, at) != Sender::Reader);
         self.note_inside_source(&visit, before.is_some() || entry.is_some());
         let (class, object) = entry?;
         Some(LogFinding::Entry { class, object: (object & 0xffff_ffff) as u32 })
@@ -130,15 +144,13 @@ impl Standings {
                 return self.on_exploit(visit, text);
             }
             // Without a listed word, the user agent is that of a scanner.
-            if path.word.is_none_or(|word| word.is_secret && (word.directories <= 1 || !word.is_deep)) {
-                self.learn_default_page(visit);
-                return self.on_secret(visit, path.digest);
+            if path.word.is_none_or(ListedWord::is_secret_of_site) {
+                self.learn_answer_to_secret(visit);
+                let is_probe = self.is_probe(visit);
+                return self.on_secret(visit, path.digest, is_probe);
             }
         }
-        if *request.method == *b"POST"
-            && path_of(&request.target).ends_with(b"/xmlrpc.php")
-            && request.status < 500
-        {
+        if is_call(request) {
             return Some((self.client(visit)?.probes.on_call(request, at)?, 0));
         }
         if *request.method == *b"POST" && is_login_page(path_of(&request.target)) {
@@ -151,19 +163,43 @@ impl Standings {
                 self.add_success(visit);
                 None
             }
-            Answer::Served | Answer::Other => None,
-            missing => match self.on_missing(visit)? {
-                (Class::Application | Class::Script, object)
-                    if has_referrer(request) || missing == Answer::LikelyMissing =>
-                {
-                    Some((Class::Doubtful, object))
-                }
-                probe => Some(probe),
-            },
+            Answer::Served => {
+                self.add_section(visit, found);
+                None
+            }
+            Answer::Other => None,
+            // Open tabs and monitors get errors too while a site is down, but only from one application.
+            Answer::Failed => self.on_missing(visit).filter(|(class, _)| *class == Class::Application),
+            // With these statuses, the site may have the page and require a login.
+            Answer::Missing
+                if path.is_dangerous(path_of(&request.target))
+                    && !matches!(request.status, 302 | 303 | 307 | 401 | 403) =>
+            {
+                self.on_secret(visit, path.digest, true)
+            }
+            Answer::Missing => self.on_missing(visit),
+            Answer::LikelyMissing => self.on_missing(visit).map(|(class, object)| match class {
+                Class::Application | Class::Script => (Class::Doubtful, object),
+                _ => (class, object),
+            }),
         }
     }
 
-    fn learn_default_page(&mut self, visit: &Visit<'_>) {
+    /// Records that a site has answered a path, unless the request was an attack.
+    fn add_section(&mut self, visit: &Visit<'_>, found: Option<LogFinding>) {
+        if !matches!(found, Some(LogFinding::Attacks { .. })) && *visit.request.method != *b"OPTIONS" {
+            self.sites.add_section(SoughtPath::section(path_of(&visit.request.target)));
+        }
+    }
+
+    fn learn_answer_to_secret(&mut self, visit: &Visit<'_>) {
+        // On a code host, `/ann/.npmrc` may be a repository.
+        if visit.standing >= Standing::Visitor
+            && visit.path.word.is_some_and(|word| word.directories > 0)
+            && is_success(visit.request)
+        {
+            self.add_section(visit, None);
+        }
         // An application in a directory may answer all its paths with a real page.
         if visit.path.word.is_some_and(|word| word.directories == 0)
             && is_literal(path_of(&visit.request.target))
@@ -179,11 +215,11 @@ impl Standings {
     }
 
     fn answer(&mut self, visit: &Visit<'_>) -> Answer {
-        let Visit { request, path, site, .. } = *visit;
+        let Visit { request, path, .. } = *visit;
         let is_default_page = self.is_default_page(visit);
         let is_sought = !path.is_ordinary()
             && matches!(&*request.method, b"GET" | b"HEAD" | b"POST")
-            && (is_default_page || !self.sites.has_served(site, path.digest))
+            && !self.is_on_site(visit, path.digest)
             && (request.user.is_empty()
                 || !self.is_owner((request.source, Some(digest(&request.user)), None)));
         if is_success(request) && !is_default_page {
@@ -191,46 +227,81 @@ impl Standings {
                 && self.client(visit).is_some_and(|client| client.probes.gets_one_page(request, &path));
             return if is_alike { Answer::LikelyMissing } else { Answer::Served };
         }
-        if is_sought && matches!(request.status, 200..=410 | 444) { Answer::Missing } else { Answer::Other }
+        match request.status {
+            200..=410 | 444 if is_sought => Answer::Missing,
+            500..=599 if is_sought => Answer::Failed,
+            _ => Answer::Other,
+        }
+    }
+
+    /// Whether the site has a path or an application. Several sites may share a log, so what one of them has served to one
+    /// client does not excuse another client's plain 404.
+    fn is_on_site(&self, visit: &Visit<'_>, digest: u64) -> bool {
+        let is_gone = matches!(visit.request.status, 404 | 410)
+            && !visit.request.target.contains(&b'?')
+            && visit.standing == Standing::Stranger;
+        !is_gone && !self.is_default_page(visit) && self.sites.has_served(visit.site, digest)
     }
 
     fn on_exploit(&mut self, visit: &Visit<'_>, text: u64) -> Option<(Class, u64)> {
-        if !is_success(visit.request) || self.is_default_page(visit) {
-            return self.on_secret(visit, text);
+        let is_probe = self.is_probe(visit);
+        if is_probe || !is_success(visit.request) || self.is_default_page(visit) {
+            return self.on_secret(visit, text, is_probe);
         }
         // A search for the text of an attack has several pages of results.
-        if visit.standing >= Standing::Visitor {
-            return Some((Class::Doubtful, text));
+        if !self.sought.add(visit.request, !text, visit.at) {
+            return None;
         }
-        self.sought.add(visit.request, !text, visit.at).then(|| self.on_secret(visit, text))?
+        if visit.standing >= Standing::Visitor {
+            Some((Class::Doubtful, text))
+        } else {
+            self.on_secret(visit, text, false)
+        }
     }
 
-    fn on_secret(&mut self, visit: &Visit<'_>, secret: u64) -> Option<(Class, u64)> {
+    fn is_probe(&mut self, visit: &Visit<'_>) -> bool {
+        self.detector.probe(&http_request(visit.request)).is_some()
+    }
+
+    /// `is_probe` says that the request has no ordinary use, unlike a search.
+    fn on_secret(&mut self, visit: &Visit<'_>, secret: u64, is_probe: bool) -> Option<(Class, u64)> {
         let is_new = self.sought.add(visit.request, secret, visit.at);
+        let sender = self.sender_of(visit.request, visit.log, visit.at);
         let client = self.client(visit)?;
-        client.attacked_at = visit.at;
-        Some((client.probes.on_secret(visit.request, is_new, visit.at)?, 0))
+        if sender != Sender::Reader {
+            client.attacked_at = visit.at;
+        }
+        let class = client.probes.on_secret(visit.request, is_new, visit.at)?;
+        if is_probe && sender == Sender::Program {
+            client.unmasked_at = visit.at;
+            return Some((Class::Attack, 0));
+        }
+        Some((class, 0))
     }
 
     fn on_missing(&mut self, visit: &Visit<'_>) -> Option<(Class, u64)> {
-        let Visit { request, path, site, at, .. } = *visit;
-        let application = path
-            .application
-            .filter(|application| self.is_default_page(visit) || !self.sites.has_served(site, *application));
+        let Visit { request, path, at, .. } = *visit;
+        let text = path_of(&request.target);
+        let application = path.application.filter(|application| !self.is_on_site(visit, *application));
         let new_application = application.filter(|application| self.sought.add(request, *application, at));
-        let is_new = self.sought.add(request, path.digest, at);
+        // The dead links below one directory, such as a repository that is gone, are one.
+        let is_below =
+            path.file.is_none() && path.word.is_some_and(|word| word.is_deep && word.directories > 0);
+        let sought = path.directory(text).filter(|_| is_below).unwrap_or(path.digest);
+        let is_new = self.sought.add(request, sought, at);
         let probes = &mut self.client(visit)?.probes;
         match new_application {
             Some(application) => Some((probes.on_new_application(at), application)),
             None if is_new && (application.is_some() || path.file.is_some()) => {
-                Some((probes.on_new_path(&path, request.status, at)?, path.digest))
+                Some((probes.on_new_path(&path, request.status, at)?, sought))
             }
-            None => Some((application.and_then(|_| probes.on_repeat(at))?, 0)),
+            None => Some((application.filter(|_| !is_below).and_then(|_| probes.on_repeat(at))?, 0)),
         }
     }
 
     fn add_success(&mut self, visit: &Visit<'_>) {
-        let Visit { request, path, site, standing, at } = *visit;
+        let Visit { request, path, site, standing, at, .. } = *visit;
+        self.add_section(visit, None);
         if !path.is_ordinary() && is_literal(path_of(&request.target)) && *request.method != *b"OPTIONS" {
             path.application
                 .into_iter()
@@ -246,7 +317,10 @@ impl Standings {
         if standing >= Standing::Visitor
             || has_earned && !self.is_forgotten(source, at) && Publisher::of(source).is_none()
         {
-            self.add_visit(source, day_of(at));
+            // A log without user agents has no referrers either.
+            let is_browser = request.referrer.starts_with(b"http")
+                || !self.sites.has_agents(visit.log) && has_name_of_page_part(request);
+            self.add_visit(source, LastVisit { day: day_of(at), is_browser });
         }
     }
 }

@@ -6,6 +6,8 @@ use netguard_core::logs::LoggedRequest;
 /// Most paths and lengths of all sites, at some 40 bytes each.
 const MAX_SERVED: usize = 16_384;
 const MAX_LENGTHS: usize = 2_048;
+/// Most logs that are known to have user agents.
+const MAX_LOGS: usize = 4_096;
 /// Many real scripts give the same shorter answer, such as `OK`.
 const SHORTEST_PAGE: u64 = 64;
 
@@ -18,6 +20,11 @@ pub(super) struct Sites {
     served: LaneTable<(Site, u64), (), 1>,
     /// The first different secrets that were answered with each length.
     lengths: LaneTable<(Site, u64), [u64; 3], 1>,
+    /// What any site has served, by [`SoughtPath::section`](netguard_attacks::SoughtPath::section). A proxy's query and a
+    /// line do not name a site alike.
+    sections: LaneTable<u64, (), 1>,
+    /// The logs in which a request without a user agent had none. Others leave it out.
+    with_agents: LaneTable<usize, (), 1>,
 }
 
 /// Returns the length of an answer that may be a whole page.
@@ -27,7 +34,28 @@ pub(super) fn page_length(request: &LoggedRequest<'_>) -> Option<u64> {
 
 impl Sites {
     pub(super) fn new(seed: u64) -> Self {
-        Self { served: LaneTable::new(seed), lengths: LaneTable::new(seed) }
+        Self {
+            served: LaneTable::new(seed),
+            lengths: LaneTable::new(seed),
+            sections: LaneTable::new(seed),
+            with_agents: LaneTable::new(seed),
+        }
+    }
+
+    pub(super) fn add_section(&mut self, section: u64) {
+        self.sections.renew(section, MAX_SERVED, || ());
+    }
+
+    pub(super) fn has_section(&self, section: u64) -> bool {
+        self.sections.find(&section).is_some()
+    }
+
+    pub(super) fn add_agent(&mut self, log: usize) {
+        self.with_agents.renew(log, MAX_LOGS, || ());
+    }
+
+    pub(super) fn has_agents(&self, log: usize) -> bool {
+        self.with_agents.find(&log).is_some()
     }
 
     pub(super) fn site(&self, request: &LoggedRequest<'_>, log: usize) -> Site {

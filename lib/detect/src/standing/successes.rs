@@ -1,13 +1,13 @@
 //! The accounts at which each source has recently logged in.
 
-use super::{Realm, Standings};
+use super::{MAX_STRANGERS, Realm, Standings, Stranger};
 use crate::{
     account_name::{AccountName, stored_digest},
     observer::Observer,
 };
-use netguard_core::{standing::holder, time::Timestamp};
+use netguard_core::{balance::CommonName, standing::holder, time::Timestamp};
 use serde::{Deserialize, Serialize};
-use std::net::IpAddr;
+use std::{net::IpAddr, time::Duration};
 
 /// A tablet in a drawer sends its old password for weeks.
 pub const RETENTION_DAYS: u64 = 30;
@@ -17,6 +17,10 @@ const MAX_SOURCES: usize = 32_768;
 const MAX_ACCOUNTS: usize = 16;
 /// Number of refused users that are taken for those with which a client of a database has succeeded unseen.
 const ASSUMED_USERS: usize = 2;
+/// The pace at which a client of FTP fails at offered ports, and the number by which it may be ahead. A scanner that logs
+/// in anonymously needs 18 hours for all ports at that pace.
+const TRANSFER: Duration = Duration::from_secs(1);
+const TRANSFERS_AHEAD: u32 = 200;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Success {
@@ -67,6 +71,7 @@ impl Standings {
             return;
         }
         let by_packets = new.by_packets && known.iter().all(|old| old.user != new.user || old.by_packets);
+        let is_new_account = realm != Realm::Web && known.iter().all(|old| old.user != new.user);
         known.retain(|old| old.user != new.user && old.is_recent(at));
         if known.len() >= MAX_ACCOUNTS {
             known.remove(0);
@@ -76,14 +81,39 @@ impl Standings {
         self.is_changed = true;
         if self.is_user(source, at) {
             self.add_neighbour(source, day_of(at));
-            self.new_users.extend((!was_user && self.new_users.len() < MAX_NEW_USERS).then_some(source));
+            let is_news = !was_user || is_new_account;
+            self.new_users.extend((is_news && self.new_users.len() < MAX_NEW_USERS).then_some(source));
         }
     }
 
     /// Returns the number of accounts to which a source has recently logged in.
     pub(crate) fn accounts(&self, source: IpAddr, realm: Realm, now: Timestamp) -> u8 {
-        let known = self.logins.find(&(holder(source), realm)).and_then(|slot| self.logins.get(slot));
-        known.into_iter().flatten().map(|success| u8::from(success.is_recent(now))).sum()
+        self.successes(holder(source), realm, now).map(|_| 1).sum()
+    }
+
+    /// Returns the names of the accounts to which logs show that a source has recently logged in.
+    #[must_use]
+    pub fn names_in_use(&self, source: IpAddr, now: Timestamp) -> Vec<CommonName> {
+        let successes = REALMS.into_iter().flat_map(|realm| self.successes(holder(source), realm, now));
+        successes.filter(|it| !it.by_packets).filter_map(|it| it.user.map(CommonName::of_digest)).collect()
+    }
+
+    /// Whether a failed connection may be one to a port that a server of FTP has offered, and the host's firewall refuses.
+    pub(crate) fn may_be_at_passive_port(&mut self, source: IpAddr, at: Timestamp) -> bool {
+        let source = holder(source);
+        let known = self.logins.find(&(source, Realm::Ftp)).and_then(|slot| self.logins.get(slot));
+        let has_logged_in =
+            known.into_iter().flatten().any(|success| day_of(at) <= u64::from(success.day) + 1);
+        has_logged_in
+            && (self.strangers.renew(source, MAX_STRANGERS, Stranger::default)).is_some_and(|client| {
+                !client.passive_ports.is_exceeded(TRANSFER, TRANSFER * TRANSFERS_AHEAD, at)
+            })
+    }
+
+    /// Iterates over the recent successes of a source that took a password or a key.
+    fn successes(&self, source: IpAddr, realm: Realm, now: Timestamp) -> impl Iterator<Item = &Success> {
+        let known = self.logins.find(&(source, realm)).and_then(|slot| self.logins.get(slot));
+        known.into_iter().flatten().filter(move |it| it.is_recent(now) && !is_anonymous(realm, it.user))
     }
 
     pub(crate) fn has_old_password(
@@ -119,20 +149,9 @@ impl Standings {
         }
     }
 
-    /// Whether a source has recently logged in anywhere. Everybody can do that at anonymous FTP.
+    /// Whether a source has recently logged in anywhere.
     pub(super) fn is_user(&self, source: IpAddr, now: Timestamp) -> bool {
-        REALMS.into_iter().any(|realm| {
-            let is_anonymous = |it: &Success| {
-                realm == Realm::Ftp
-                    && [None, Some(stored_digest(b"anonymous")), Some(stored_digest(b"ftp"))]
-                        .contains(&it.user)
-            };
-            let known = self.logins.find(&(source, realm)).and_then(|slot| self.logins.get(slot));
-            known
-                .into_iter()
-                .flatten()
-                .any(|success| success.is_recent(now) && !success.by_packets && !is_anonymous(success))
-        })
+        REALMS.into_iter().any(|realm| self.successes(source, realm, now).any(|success| !success.by_packets))
     }
 
     /// Returns all recent successes.
@@ -148,6 +167,12 @@ impl Success {
     fn is_recent(self, now: Timestamp) -> bool {
         day_of(now).saturating_sub(self.day.into()) <= RETENTION_DAYS
     }
+}
+
+/// Whether everybody can log in as the user with this digest.
+pub(crate) fn is_anonymous(realm: Realm, user: Option<u32>) -> bool {
+    realm == Realm::Ftp
+        && [None, Some(stored_digest(b"anonymous")), Some(stored_digest(b"ftp"))].contains(&user)
 }
 
 pub(super) fn day_of(at: Timestamp) -> u64 {

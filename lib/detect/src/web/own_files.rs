@@ -5,21 +5,13 @@
 
 use super::{AttackDetector, HttpRequest, path_of};
 use crate::logins::SharedLogins;
-use memchr::memmem;
+use netguard_attacks::{FILE_METHODS, is_optional, leaves_directory, segments, shows_repository};
 use netguard_core::web::{Attack, AttackSet};
 use std::net::IpAddr;
 
 /// Number of directories from which a file that exists is taken for part of a repository or of somebody's storage.
 /// Scanners begin at the top of a site.
 const STORAGE_DEPTH: usize = 2;
-/// Methods that manage files (RFC 4918). None of them returns the content of one.
-const FILE_METHODS: [&[u8]; 9] =
-    [b"PUT", b"DELETE", b"PROPFIND", b"PROPPATCH", b"MKCOL", b"MOVE", b"COPY", b"LOCK", b"UNLOCK"];
-/// What Git requests without knowing whether it exists (gitprotocol-http(5)).
-const GIT_PATHS: [&[u8]; 2] = [b"/.git/objects/", b"/.git/info/refs"];
-/// Ends of the names of files that a browser loads for a page, and that are often missing.
-pub(crate) const PAGE_PARTS: [&[u8]; 11] =
-    [b".css", b".js", b".map", b".png", b".jpg", b".gif", b".svg", b".ico", b".woff", b".woff2", b".ttf"];
 
 /// The sender of a request, and the answer to it.
 #[derive(Debug, Clone, Copy)]
@@ -78,28 +70,13 @@ impl AnsweredRequest {
         let is_prompt = self.status == 401;
         let owns = |directory| history.lock().standings.is_owner((self.source, self.user, directory));
         let is_owner = owns(None) || depth > 0 && owns(segments(path).next());
-        (is_success || is_prompt) && depth >= STORAGE_DEPTH
+        (is_success || is_prompt) && (depth >= STORAGE_DEPTH || shows_repository(path))
             || manages_files && (is_success && self.user.is_some() || is_prompt && depth > 0)
             // Before its first upload, a client finds none of its files.
             || request.method == b"PROPFIND" && self.user.is_some() && is_in_directory
             // Clients check whether a file exists before they write it.
             || is_owner && (is_success || manages_files || request.method == b"HEAD")
     }
-}
-
-fn segments(path: &[u8]) -> impl Iterator<Item = &[u8]> {
-    path.split(|byte| *byte == b'/').filter(|segment| !segment.is_empty())
-}
-
-/// Whether a path may lead elsewhere than its directories say.
-fn leaves_directory(path: &[u8]) -> bool {
-    [b"/..", b"%2e", b"%2E", b"%2f", b"%2F"].iter().any(|part| memmem::find(path, *part).is_some())
-}
-
-/// Whether ordinary programs request this path although it may be missing.
-pub(crate) fn is_optional(path: &[u8]) -> bool {
-    PAGE_PARTS.iter().any(|end| path.ends_with(end))
-        || GIT_PATHS.iter().any(|part| memmem::find(path, part).is_some()) && !leaves_directory(path)
 }
 
 #[cfg(test)]

@@ -21,8 +21,9 @@ const TOLERANCE_MILLI: u64 = 1_000;
 /// A block lasts this many times as long as its tries took, up to a day.
 const STRETCH: u32 = 24;
 const LONGEST: Duration = Duration::from_secs(86_400);
-/// Any page can make its readers send probes. After this time, the default ladder has reached a day anyway.
-const PAGE_TIME: Duration = Duration::from_secs(4_200);
+/// A person tries this number of names within this time, and then gives up or asks.
+const QUICK_NAMES: usize = 5;
+const QUICK_TIME: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Clone)]
 pub(crate) struct Statement {
@@ -34,6 +35,7 @@ pub(crate) struct Statement {
     limit: u64,
     /// The length of a first block by the ladder.
     shortest: Duration,
+    half_life: Duration,
     is_strict: bool,
 }
 
@@ -42,7 +44,9 @@ impl Statement {
         let is_strict = rule.row.measure.is_strict();
         let half_life = rule.window * WINDOWS_PER_HALF_LIFE;
         let mut open = balance.open_tries();
-        let mut debt_milli = halved(balance.carried_milli, now.since(balance.carried_at.begin()), half_life);
+        let carried = balance.carried_sums(is_strict);
+        let mut debt_milli: u64 =
+            carried.map(|sum| halved(sum.milli, now.since(sum.at.begin()), half_life)).sum();
         for (line, open) in balance.lines.iter().zip(&mut open) {
             if line.class.price().counts == Counts::ForStrangers && !is_strict {
                 *open = 0;
@@ -64,6 +68,7 @@ impl Statement {
             credit,
             limit: rule.threshold,
             shortest: rule.ttl,
+            half_life,
             is_strict,
         }
     }
@@ -91,15 +96,12 @@ impl Statement {
         let soon = |why: &str| {
             (Duration::ZERO, format!("{} at first and longer each time, since {why}", rounded(self.shortest)))
         };
-        let tries = self.balance.tries;
         let lines = self.open_lines().map(|(line, _)| line);
+        let has = |class| lines.clone().any(|line| line.class == class);
         let names = lines.clone().filter(|line| line.is_name()).count();
-        let deliberate = lines.filter(|line| {
-            tries == Tries::Logins || matches!(line.class, Class::Secret | Class::SecretAgain | Class::Call)
-        });
-        let times = deliberate.map(|line| line.at.begin());
+        let times = lines.clone().map(|line| line.at.begin());
         let took = times.clone().max().unwrap_or_default().since(times.min().unwrap_or_default());
-        match tries {
+        match self.balance.tries {
             _ if self.balance.may_be_household() => (
                 Duration::ZERO,
                 format!(
@@ -108,9 +110,20 @@ impl Statement {
                 ),
             ),
             _ if self.credit > 0 || !self.is_strict => soon("the source has credit"),
-            Tries::Logins if names < 2 => soon("people and their programs fail in this way too"),
-            Tries::Probes if took < PAGE_TIME => soon("a person or a page may have caused these requests"),
-            _ => (
+            Tries::Probes if has(Class::Attack) => {
+                (LONGEST, "a day, since no browser can have sent this".to_owned())
+            }
+            _ if self.has_gone_on() && (has(Class::Secret) || has(Class::SharedName)) => {
+                (LONGEST, "a day, since the source has gone on after it reached the limit".to_owned())
+            }
+            Tries::Probes => soon("a person or a page may have caused these requests"),
+            Tries::Logins if names < 2 || names <= QUICK_NAMES && took < QUICK_TIME => {
+                soon("people and their programs fail in this way too")
+            }
+            Tries::Logins if has(Class::SharedName) => {
+                (LONGEST, "a day, since the source goes on with the names that bots try".to_owned())
+            }
+            Tries::Logins => (
                 (took * STRETCH).min(LONGEST),
                 format!(
                     "{STRETCH} times the {} that the tries took, from {} up to a day, and longer for a source that returns",
@@ -119,6 +132,22 @@ impl Statement {
                 ),
             ),
         }
+    }
+
+    /// Whether the limit was reached so long before the last try that a first block has ended meanwhile.
+    fn has_gone_on(&self) -> bool {
+        let Some((last, _)) = self.open_lines().last() else { return false };
+        let last = last.at.begin();
+        let earlier = self.open_lines().filter(|(line, _)| last.since(line.at.begin()) >= self.shortest);
+        let Some((reached, _)) = earlier.clone().last() else { return false };
+        let points_milli = |(line, open): (&Line, u16)| {
+            halved(
+                line.class.price().points_milli * u64::from(open),
+                reached.at.begin().since(line.at.begin()),
+                self.half_life,
+            )
+        };
+        earlier.map(points_milli).sum::<u64>() + TOLERANCE_MILLI >= self.limit.saturating_mul(1_000)
     }
 
     /// Returns words such as `4 refused logins worth 100 points`.
@@ -139,12 +168,16 @@ impl Statement {
         let row = |sign: &str, milli: u64, words: &str| {
             (format!("{sign}{}", format_points(milli)), words.to_owned())
         };
-        let mut sum_milli = self.balance.carried_milli;
+        let mut sum_milli: u64 = self.balance.carried_sums(self.is_strict).map(|sum| sum.milli).sum();
         let mut rows = Vec::from_iter((sum_milli > 0).then(|| row("+", sum_milli, "earlier tries")));
         for (line, open) in self.balance.lines.iter().zip(&self.open) {
             let price = line.class.price();
             let milli = price.points_milli * u64::from(*open);
-            let times = if line.count > 1 { format!(", {} times", line.count) } else { String::new() };
+            let times = if line.count > 1 && line.class != Class::LikelyLogin {
+                format!(", {} times", line.count)
+            } else {
+                String::new()
+            };
             let waived = price.points_milli * u64::from(line.count) - milli;
             let note = match price.counts {
                 _ if waived == 0 => String::new(),

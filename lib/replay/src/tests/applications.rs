@@ -45,7 +45,7 @@ fn the_access_log_alone_stops_guessers_at_most_common_applications() {
     // Their own logs stop these guessers. Other sites answer a right password as they answer a wrong one.
     assert_eq!(
         missed.map(|application| application.name).collect::<Vec<_>>(),
-        ["gitea", "gitlab", "joomla", "keycloak", "paperless-ngx", "uptime-kuma"]
+        ["authentik", "gitea", "gitlab", "joomla", "keycloak", "paperless-ngx", "uptime-kuma"]
     );
 }
 
@@ -95,7 +95,7 @@ fn other_sites_may_answer_the_right_password_as_a_known_application_answers_a_wr
         "POST /user/login 200 2300, GET /api/orders 200 900",
         "POST /accounts/login/ 200 1700, GET /api/orders 200 900",
         "POST /auth/sign_in 200 2300, GET /api/orders 200 900",
-        "POST /wp-login.php 200 3100, POST /wp-login.php?action=validate_2fa 302 0",
+        "POST /wp-login.php 200 3100, POST /wp-login.php?action=validate_2fa 302 0, GET /wp-admin/ 200 9000",
         "POST /realms/shop/login-actions/authenticate?client_id=gitlab 200 9200",
         "POST /accounts/login/ 200 300",
         "POST /users/sign_in 200 300, GET /orders.json 200 900",

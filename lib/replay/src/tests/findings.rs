@@ -67,9 +67,10 @@ fn scanners_are_blocked_however_a_site_answers_and_whatever_they_load_first() {
     for status in [200, 301, 302, 307, 308, 401, 403, 404] {
         for probe in ["GET /shellN.php", "HEAD /siteN.sql.gz", "GET /api/vN/.env", "GET /appN/phpmyadmin/"] {
             let scan = lines(1..25, |n| bare(n * 10, &probe.replace('N', &n.to_string()), status));
-            for before in [String::new(), bare(0, "GET /", 200), visit()] {
+            for before in [String::new(), bare(0, "GET /", 200)] {
                 assert_eq!(blocks(&(before + &scan)), WEB, "{probe} {status}");
             }
+            assert_eq!(blocks(&(visit() + &by_program(&scan))), WEB, "{probe} {status}");
         }
     }
 }
@@ -121,7 +122,7 @@ fn an_attacker_teaches_neither_that_pages_are_missing_nor_that_probes_are_served
 #[test]
 fn only_what_no_person_or_page_causes_gets_a_longer_block() {
     assert_eq!(blocks(&lines(0..9, |n| key(n * 900, NAMES[n]))), ["203.0.113.7 ssh 64800"]);
-    assert_eq!(blocks(&lines(0..3, |n| bare(n * 9_000, "GET /.env", 404))), ["203.0.113.7 web 86400"]);
+    assert_eq!(blocks(&lines(0..3, |n| bare(n * 900, "GET /.env", 404))), [WEB[0], WEB_FOR_A_DAY[0]]);
     assert_eq!(blocks(&lines(0..8, |n| password(n * 900))), SSH);
     assert_eq!(blocks(&lines(0..2, |n| bare(n * 900, "GET /.env", 404))), WEB);
     assert_eq!(blocks(&lines(0..4, |n| bare(n * 2_000, &format!("GET /{n}/phpmyadmin"), 404))), WEB);
@@ -129,13 +130,13 @@ fn only_what_no_person_or_page_causes_gets_a_longer_block() {
 
 #[test]
 fn strictness_and_the_settings_of_a_kind_move_the_limit() {
-    let log = lines(0..30, |n| key(n * 60, &format!("name{n}")));
+    let log = lines(0..30, |n| key(n * 200, &format!("name{n}")));
     for (policy, expected) in [
-        ("strictness: strict", Some((3, 2_880))),
-        ("strictness: gentle", Some((8, 10_080))),
+        ("strictness: strict", Some((3, 9_600))),
+        ("strictness: gentle", Some((8, 33_600))),
         ("kinds: {brute_force: {threshold: 12, ttl_seconds: 90}}", Some((8, 90))),
-        ("kinds: {brute_force: {min_ttl_seconds: 2h}}", Some((4, 7_200))),
-        ("kinds: {brute_force: {min_ttl_seconds: 1h}}", Some((4, 4_320))),
+        ("kinds: {brute_force: {min_ttl_seconds: 6h}}", Some((4, 21_600))),
+        ("kinds: {brute_force: {min_ttl_seconds: 1h}}", Some((4, 14_400))),
         ("ttl_ladder_seconds: [60, 300]", Some((4, 300))),
         ("strict_thresholds: 'off'", Some((12, 600))),
         ("kinds: {brute_force: {mode: simulate}}", None),
@@ -153,14 +154,14 @@ fn the_summary_names_what_was_missed_and_why() {
     let through_cdn =
         summary(&lines(0..100, |n| bare(n, &format!("GET /.env.{n}"), 404)).replace(SOURCE, "162.158.1.1"));
     assert!(
-        through_cdn.contains("100  it belongs to a CDN") && through_cdn.contains("docs/reverse-proxies.md"),
+        through_cdn.contains("100 further attempts came through a CDN")
+            && through_cdn.contains("docs/reverse-proxies.md"),
         "{through_cdn}"
     );
-    let unnoticed = summary(&lines(0..50, |n| bare(n, &format!("GET /{n}"), 404)));
-    assert!(
-        unnoticed.contains("after 50 attempts") && unnoticed.contains("50  most were repeats"),
-        "{unnoticed}"
-    );
+    let ordinary = summary(&lines(0..50, |n| bare(n, &format!("GET /{n}"), 404)));
+    assert!(ordinary.contains("after 0 attempts"), "{ordinary}");
+    let few = summary(&lines(0..7, |n| password(n * 20)));
+    assert!(few.contains("it stayed below the limit"), "{few}");
 }
 
 #[test]
@@ -172,4 +173,65 @@ fn a_botnet_raises_an_alert_and_customers_who_mistype_do_not() {
     assert!(crowd("POST /xmlrpc.php", &[200]).contains("100 strangers failed at xmlrpc.php"));
     assert!(!crowd("POST /xmlrpc.php", &[200; 5]).contains("botnet"), "they are blocked");
     assert!(!crowd("POST /wp-login.php", &[200, 302]).contains("botnet"));
+}
+
+#[test]
+fn listed_paths_count_while_a_site_fails_and_the_tabs_of_an_admin_do_not() {
+    for status in [500, 502] {
+        let scan = lines(0..9, |n| bare(n, &format!("GET /phpMyAdmin-2.{n}/index.php"), status));
+        assert_eq!(blocked_at_line(&scan), Some(4));
+        let tabs = lines(0..90, |n| bare(n / 9, &format!("GET /wp-admin/{}.php", NAMES[n % 9]), status));
+        assert_eq!(blocks(&(tabs + &lines(0..9, |n| bare(10, &format!("GET /{n}.php"), status)))), NOBODY);
+    }
+}
+
+#[test]
+fn one_probe_is_blocked_when_it_returns_and_no_monitor_or_bot_of_a_code_host() {
+    let hourly = |path: &str| by_program(&lines(0..200, |n| bare(n * 3_600, &format!("GET {path}"), 404)));
+    assert_eq!(
+        blocked_at_line(&hourly("/actuator/gateway/routes").replace("curl/8.5.0", "Mozilla/5.0")),
+        Some(2)
+    );
+    for path in ["/actuator/health", "/server-status?auto", "/api/v1/repos/ann/shop/contents/.npmrc"] {
+        assert_eq!(blocks(&hourly(path)), NOBODY, "{path}");
+    }
+}
+
+#[test]
+fn the_dead_links_of_one_repository_are_one() {
+    assert_eq!(blocks(&lines(0..200, |n| bare(n, &format!("GET /ann/phpmyadmin/issues/{n}"), 404))), NOBODY);
+    assert_eq!(blocks(&lines(0..30, |n| bare(n, &format!("GET /dir{n}/phpmyadmin/setup/"), 404))), WEB);
+}
+
+#[test]
+fn what_one_site_serves_to_a_bot_is_still_missing_at_another() {
+    let scan = |status| {
+        lines(0..14, |n| bare(n, &format!("GET /{n}.php"), status).replace(" 512 ", &format!(" 90{n} ")))
+    };
+    assert_eq!(blocks(&(scan(200).replace(SOURCE, "198.51.100.9") + &scan(404))), WEB);
+}
+
+#[test]
+fn the_common_format_of_traefik_has_one_result_that_names_its_fault() {
+    let line =
+        |n| bare(n, &format!("GET /.env.{n}?a=\"b"), 404).replace('\n', &format!(" {n} \"-\" \"-\" 0ms\n"));
+    for program in [None, Some("traefik".to_owned())] {
+        let (blocks, summary) =
+            replay_with(Replay { program, ..Replay::default() }, &[&lines(0..100, line)]).unwrap();
+        let text = summary.to_string();
+        assert_eq!((blocks.len(), summary.unreadable), (0, 0));
+        assert!(
+            text.contains("--accesslog.format=json") && text.contains("100  clients can forge lines"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn the_share_of_stopped_attempts_leaves_out_visitors_and_cdns() {
+    let polls =
+        (visit() + &lines(0..1_000, |n| request(n, "GET /api/status", 404))).replace(SOURCE, "198.51.100.9");
+    let scan = lines(0..100, |n| bare(n, &format!("GET /.env.{n}"), 404));
+    let (_, summary) = replay(&[&polls, &scan, &scan.replace(SOURCE, "162.158.1.1")]).unwrap();
+    assert_eq!((summary.stopped, summary.attempts, summary.refusable), (98, 100, 2));
 }

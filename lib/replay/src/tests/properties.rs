@@ -60,7 +60,7 @@ const LOGINS: [(Event, Event); 8] = [
     (|second, _| bare(second, "POST /api/login", 401), |second, _| bare(second, "POST /api/login", 200)),
     (
         |second, _| bare(second, "POST /wp-login.php", 200),
-        |second, _| bare(second, "POST /wp-login.php", 302),
+        |second, _| bare(second, "POST /wp-login.php", 302) + &bare(second, "GET /wp-admin/", 200),
     ),
     (
         |second, _| bare(second, "POST /login", 303),
@@ -85,9 +85,11 @@ fn new_tries_lead_to_a_block_with_any_standing_and_answer() {
         let answer = [" 200 ", " 302 ", " 403 ", " 404 "][usize::try_from(seed).unwrap()];
         for failure in FAILURES {
             let log = log_of(failure, times(seed).into_iter()).replace(" 404 ", answer);
-            for standing in [String::new(), visit(), login()] {
+            // A page can make the browser of a known client send any of the probes.
+            let of_program = by_program(&log);
+            for (standing, log) in [(String::new(), &log), (visit(), &of_program), (login(), &of_program)] {
                 assert_ne!(
-                    replay(&[&standing, &log]).unwrap().0,
+                    replay(&[&standing, log]).unwrap().0,
                     NOBODY,
                     "seed {seed}: {standing}{}",
                     failure(0, 0)

@@ -6,7 +6,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use netguard_detect::logs::AccessFormat;
-use netguard_replay::Replay;
+use netguard_replay::{Block, Replay};
 use netguard_sensor::logs::{Outcome, SavedLog, Visit};
 use serde::Serialize;
 use std::{
@@ -49,13 +49,19 @@ pub struct Score {
     pub stopped: usize,
     /// Of all attempts, rounded down.
     pub percent: usize,
+    /// The same with the requests that a connected web server refuses.
+    pub percent_connected: usize,
     /// Those that were blocked at any time, also as part of a network.
     pub innocents: Vec<IpAddr>,
 }
 
 impl fmt::Display for Score {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} % ({})", self.percent, self.innocents.len())
+        write!(f, "{} % ({})", self.percent, self.innocents.len())?;
+        if self.percent_connected > self.percent {
+            write!(f, ", connected {} %", self.percent_connected)?;
+        }
+        Ok(())
     }
 }
 
@@ -134,27 +140,37 @@ impl LabelledLog {
 
     /// Scores `netguard replay` with its default settings.
     pub fn replay(&self) -> anyhow::Result<Score> {
-        let mut blocks = Vec::new();
-        Replay { files: vec![self.path.clone()], ..Replay::default() }.run(&mut |block| {
+        let (mut blocks, mut refused) = (Vec::new(), BTreeSet::new());
+        let mut on_block = |block: &Block| {
             let until = block.at.saturating_add(Duration::from_secs(block.seconds));
             blocks.push(BlockSpan { target: block.target, after_line: block.line, until });
             Ok(())
-        })?;
-        Ok(self.score(&blocks))
+        };
+        let replay = Replay { files: vec![self.path.clone()], ..Replay::default() };
+        replay.run_with_refusals(&mut on_block, &mut |line| refused.extend([line]))?;
+        Ok(self.score_with_refusals(&blocks, &refused))
     }
 
     pub(super) fn score(&self, blocks: &[BlockSpan]) -> Score {
+        self.score_with_refusals(blocks, &BTreeSet::new())
+    }
+
+    /// `refused` has the numbers of the lines that a connected web server refuses.
+    fn score_with_refusals(&self, blocks: &[BlockSpan], refused: &BTreeSet<u64>) -> Score {
         let is_stopped = |line: &&VisitLine| {
             blocks.iter().any(|it| {
                 it.after_line < line.number && line.at < it.until && it.target.contains(line.visit.source)
             })
         };
         let stopped = self.attempts().filter(is_stopped).count();
+        let connected =
+            self.attempts().filter(|line| is_stopped(line) || refused.contains(&line.number)).count();
         let innocents =
             self.innocents.iter().filter(|source| blocks.iter().any(|it| it.target.contains(**source)));
         Score {
             stopped,
             percent: stopped * 100 / self.attempts().count().max(1),
+            percent_connected: connected * 100 / self.attempts().count().max(1),
             innocents: innocents.copied().collect(),
         }
     }

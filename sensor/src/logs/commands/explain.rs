@@ -402,7 +402,12 @@ mod tests {
     fn each_cause_has_its_own_explanation() {
         let attack = r#"nginx: 203.0.113.7 - - [26/Dec/2026:09:00:00 +0000] "GET /?f=../../../../etc/passwd HTTP/1.1" 404 1"#;
         for (program, line, expected) in [
-            (None, "sshd[7]: Invalid user admin from 203.0.113.3 port 4003", "when the connection ends"),
+            (None, "sshd[7]: Invalid user admin from 203.0.113.3 port 4003", "refused_login by"),
+            (
+                None,
+                "sshd[7]: pam_unix(sshd:auth): authentication failure; logname= uid=0 euid=0 tty=ssh ruser= rhost=203.0.113.9",
+                "when the connection ends",
+            ),
             (None, "sshd[7]: error: PAM: Authentication failure for root from a.example", "not resolved"),
             (None, "sshd[7]: Failed password for root from 203.0.113.1 port 4001 ssh2 ", "refused_login by"),
             (

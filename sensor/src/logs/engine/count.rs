@@ -68,8 +68,9 @@ impl Counter {
     ) -> bool {
         let at = client.at.timestamp();
         let mut facts = Vec::new();
-        if let Some(found) = logins::at_application(attempt) {
-            findings.push(Finding::new(found, attempt, client));
+        if attempt.application().is_some() {
+            let found = logins::at_application(&self.host, attempt, at);
+            findings.extend(found.map(|found| Finding::new(found, attempt, client)));
         } else if let Some(known) = &attempt.known {
             self.earlier.learn(&self.host, attempt);
             logins::add_accepted(&self.host, &mut self.records.collected, attempt, at);
@@ -123,6 +124,11 @@ impl Counter {
 
     pub(super) fn announce_users(&mut self, now: Instant, at: Timestamp) {
         self.announcements.announce(&self.host, &mut self.records.collected, now, at);
+    }
+
+    /// Announces only the sources that have become users, or have used a further account.
+    pub(super) fn announce_new_users(&mut self, at: Timestamp) {
+        standing::announce_new_users(&self.host, &mut self.records.collected, at);
     }
 
     pub(super) const fn next_due(&self) -> Instant {

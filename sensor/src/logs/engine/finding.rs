@@ -127,7 +127,8 @@ impl Finding {
 
     /// Whether it is a request that an access log shows as a refused login.
     pub(super) fn is_refused_post(&self) -> bool {
-        self.class().is_some_and(|class| class.is_failure() && class.price().tries == Tries::Logins)
+        let is_post = |class: Class| class != Class::Retry && class.price().tries == Tries::Logins;
+        self.class().is_some_and(|class| class.is_failure() && is_post(class))
     }
 
     pub(super) fn is_success(&self) -> bool {
@@ -143,6 +144,7 @@ impl Finding {
                 | Found::Fact(LogFact {
                     finding: LogFinding::Entry { .. }
                         | LogFinding::RefusedLogin { credential: Credential::Key, .. }
+                        | LogFinding::RefusedLogin { credential: Credential::Absent, total: 0, .. }
                         | LogFinding::UnknownLogin,
                     ..
                 })

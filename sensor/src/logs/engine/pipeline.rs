@@ -194,6 +194,8 @@ impl LinePipeline {
         if let Some(now) = now {
             self.zeek.iter_mut().for_each(|zeek| zeek.flush_if_idle(now, self.counter.collected()));
             self.counter.announce_users(now, at);
+        } else if self.host.is_replay {
+            self.counter.announce_new_users(at);
         }
         while let Some(finding) = self.waiting.take_due(now) {
             self.settle(finding, None);

@@ -73,6 +73,12 @@ impl ReplaySensor {
         self.witness.logins.lock().standings.of(source, now)
     }
 
+    /// Returns the number of requests so far that a connected web server would have refused itself.
+    #[must_use]
+    pub fn refusable(&self) -> u64 {
+        self.witness.logins.lock().standings.refusable()
+    }
+
     /// Returns the evidence in a line. Lines have to come in the order of their times.
     pub fn judge(&mut self, log: LogId, line: SavedLine) -> impl Iterator<Item = EvidenceRecord> + use<> {
         let SavedLine { at, program, process, text, visit, .. } = line;

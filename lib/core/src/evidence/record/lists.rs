@@ -2,7 +2,7 @@
 
 use super::EvidenceRecord;
 use crate::{
-    balance::{Class, Entry},
+    balance::{Class, CommonName, Entry},
     decision::Proof,
     evidence::{Distinct, Fact, LogSummary, MatchCell, RuleMatches},
     time::Timestamp,
@@ -88,10 +88,32 @@ impl EvidenceRecord {
     pub fn count_entry(&mut self, entry: Entry) {
         if entry.class.is_failure() {
             self.proof = self.proof.max(Proof::Handshake);
-        } else if entry.class != Class::Accounts {
+        } else if entry.class != Class::Accounts && !entry.class.is_about_name() {
             self.counters.add(Fact::AcceptedLogin, entry.count.into());
         }
         self.add_entry(entry);
+    }
+
+    /// Returns a record with only the names that this one has shown to be refused or in use. Every judge needs these,
+    /// whichever of them owns the source.
+    #[must_use]
+    pub fn names(&self) -> Option<Self> {
+        let is_user = self.counters.get(Fact::User) > 0;
+        let name_in = |entry: &Entry| match entry.class {
+            Class::KnownName => Some(*entry),
+            Class::Name if !is_user && self.proof >= Proof::Handshake => {
+                CommonName::of_object(entry.object).map(|_| Entry { class: Class::FailedName, ..*entry })
+            }
+            _ => None,
+        };
+        let entries: Vec<Entry> = self.entries.iter().filter_map(name_in).collect();
+        if entries.is_empty() {
+            return None;
+        }
+        let mut names = Self::new(self.subject.clone(), self.start, self.end);
+        names.destinations.clone_from(&self.destinations);
+        names.counters.add(Fact::User, is_user.into());
+        Some(Self { entries, ..names })
     }
 
     /// Adds an entry without its facts. Of too many, the last failures are dropped.

@@ -42,7 +42,8 @@ impl LoginHistory {
     /// Returns the number of logins that a refused request completes, see
     /// [`RefusedRequest`](crate::logs::LogFinding::RefusedRequest). `None` if the request was not a refused login.
     pub(crate) fn on_access_line(&mut self, request: &LoggedRequest<'_>, at: Timestamp) -> Option<u8> {
-        let meaning = request.may_be_login().then(|| self.catalogued.meaning(request)).flatten();
+        let known = request.may_be_login().then(|| self.known_login(request, at)).flatten();
+        let meaning = known.map(|known| known.meaning);
         if let Some(answer) = Answer::of(request, meaning) {
             return self.on_answer(request, answer, at);
         }

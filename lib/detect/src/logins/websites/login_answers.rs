@@ -32,8 +32,8 @@ impl Answer {
     /// Returns `None` for a request that is no such login. `meaning` is what the catalogue says about it.
     pub(super) fn of(request: &LoggedRequest<'_>, meaning: Option<Meaning>) -> Option<Self> {
         match meaning {
-            Some(Meaning::Accepted) => return Some(Self::Accepted),
-            Some(Meaning::Refused) => return Some(Self::Refused),
+            Some(Meaning::Accepted | Meaning::Likely) => return Some(Self::Accepted),
+            Some(Meaning::Refused | Meaning::RefusedOrExpired) => return Some(Self::Refused),
             Some(Meaning::Pending | Meaning::Unclear | Meaning::Shown) => return Some(Self::Unclear),
             Some(Meaning::RefusedBefore | Meaning::Ignored) => return None,
             None => {}

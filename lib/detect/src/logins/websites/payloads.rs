@@ -40,19 +40,21 @@ impl LoginHistory {
         let meaning = self.meaning_of(http).filter(|_| credentials.in_form);
         let shows_form = match meaning {
             Some(Meaning::Ignored) => return None,
-            Some(Meaning::Refused) => false,
+            Some(Meaning::Refused | Meaning::RefusedOrExpired) => false,
             // The catalogue describes access logs, which do not show where a redirect leads.
-            Some(Meaning::Accepted) => http.redirects_back,
+            Some(Meaning::Accepted | Meaning::Likely) => http.redirects_back,
             Some(Meaning::Pending) => true,
             _ => credentials.in_form && (http.redirects_back || status == 200 && is_page(http)),
         };
         let is_denied = matches!(status, 401 | 403);
-        if !is_denied && !shows_form && meaning != Some(Meaning::Refused) {
+        if !is_denied && !shows_form && !matches!(meaning, Some(Meaning::Refused | Meaning::RefusedOrExpired))
+        {
             // Any other error is caused by a broken server or a malformed request.
             if status < 400 {
                 let account = Some(AccountName {
                     exact: u64::from(credentials.digest) + 1,
                     stored: credentials.digest,
+                    domain: None,
                 });
                 let [login, _] =
                     self.add(&LoginEvent { account, outcome: Outcome::Accepted, ..event }).entries;
@@ -76,7 +78,7 @@ impl LoginHistory {
     /// Whether the catalogue has a request as the login of an application, whatever its path suggests.
     #[must_use]
     pub fn is_known_login(&self, http: &Http) -> bool {
-        matches!(self.meaning_of(http), Some(Meaning::Refused | Meaning::Pending))
+        matches!(self.meaning_of(http), Some(Meaning::Refused | Meaning::RefusedOrExpired | Meaning::Pending))
     }
 
     fn meaning_of(&self, http: &Http) -> Option<Meaning> {

@@ -13,12 +13,12 @@ use crate::{
     web::path_of,
 };
 use netguard_core::{
-    balance::{Class, NO_ACCOUNT},
+    balance::{Class, NO_ACCOUNT, UNCLEAR_POSTS},
     logs::{KnownLogin, LoggedRequest, Meaning},
     time::Timestamp,
     web::with_general_ids,
 };
-use std::time::Duration;
+use std::{net::IpAddr, time::Duration};
 
 /// Monitors log in at most this often, and may be ahead by a few logins.
 const MONITORING: Duration = Duration::from_secs(25);
@@ -43,6 +43,8 @@ enum Refusal {
     Returned,
     /// A right password may get the same response.
     Unclear,
+    /// Only the application's own log says whether it was one.
+    Shown,
 }
 
 #[derive(Debug, Default)]
@@ -52,7 +54,11 @@ pub(super) struct Posts {
     /// The digest of the path of the last login, and its site if the catalogue has it.
     path: u32,
     site: Option<u32>,
+    /// The digest of its method and its whole target.
+    target: u32,
     last: Refusal,
+    /// Whether a likely login was reported since then.
+    is_explained: bool,
     /// Number of pages since the last refusal.
     pages: u8,
     /// The digest of the path, and the length, of the form that the client has loaded last.
@@ -64,7 +70,7 @@ pub(super) struct Posts {
     accounts: [u32; 4],
 }
 
-fn has_user(request: &LoggedRequest<'_>) -> bool {
+pub(super) fn has_user(request: &LoggedRequest<'_>) -> bool {
     !request.user.is_empty() && *request.user != *POSSIBLE_USER
 }
 
@@ -75,6 +81,7 @@ fn refusal_in(request: &LoggedRequest<'_>, meaning: Option<Meaning>) -> Option<R
         Some(Meaning::Refused) => Some(Refusal::Certain),
         Some(Meaning::Pending) => Some(Refusal::Pending),
         Some(Meaning::Unclear) => Some(Refusal::Unclear),
+        Some(Meaning::Shown) => Some(Refusal::Shown),
         Some(_) => None,
         None if is_post && matches!(request.status, 401 | 403) && is_login_page(path_of(&request.target)) => {
             Some(Refusal::Certain)
@@ -94,6 +101,16 @@ fn path_digest(request: &LoggedRequest<'_>) -> u32 {
     stored_digest(&with_general_ids(path_of(&request.target)))
 }
 
+fn target_digest(request: &LoggedRequest<'_>) -> u32 {
+    stored_digest(
+        &[&*request.method, &with_general_ids(path_of(&request.target)), query_of(request)].concat(),
+    )
+}
+
+fn query_of<'a>(request: &'a LoggedRequest<'_>) -> &'a [u8] {
+    request.target.get(path_of(&request.target).len()..).unwrap_or_default()
+}
+
 /// Identifies an application at one virtual host. Another one may answer every path with 200.
 fn site_digest(known: KnownLogin, request: &LoggedRequest<'_>) -> u32 {
     stored_digest(&[known.application.as_bytes(), &request.host].concat())
@@ -103,16 +120,18 @@ impl LoginHistory {
     /// Returns the class and the account of a request that is a login.
     pub fn classify_login(&mut self, request: &LoggedRequest<'_>, at: Timestamp) -> Option<(Class, u32)> {
         let (key, catalogued) = ((request.source, None), self.catalogued);
+        self.learn_password(request, at);
         if !request.may_be_login() {
             let posts = &mut self.websites.get_mut(self.websites.find(&key)?)?.posts;
             return posts.on_other(request, catalogued.find(request), at);
         }
-        let known = catalogued.find(request);
+        let known = self.known_login(request, at);
         let meaning = known.map(|known| known.meaning);
         let (refusal, is_redirected) = (refusal_in(request, meaning), is_redirected(request, meaning));
         if refusal.is_none() && !is_redirected {
             return self.websites.get_mut(self.websites.find(&key)?)?.posts.on_other(request, known, at);
         }
+        let is_retry = refusal == Some(Refusal::Basic) && !self.has_old_web_password(request, at);
         let posts = &mut self.web_client(key, at)?.posts;
         let is_too_frequent = is_redirected && posts.redirects.add(at);
         let Some(refusal) = refusal.or(is_too_frequent.then_some(Refusal::Unclear)) else {
@@ -122,10 +141,16 @@ impl LoginHistory {
             // This site has another response for refusals.
             posts.redirects = Redirects::default();
         }
-        posts.path = path_digest(request);
+        (posts.path, posts.target) = (path_digest(request), target_digest(request));
         posts.site = known.map(|known| site_digest(known, request));
         let is_same_form = refusal == Refusal::Unclear && known.is_none() && posts.is_form_again(request);
-        posts.on_refused(if is_same_form { Refusal::SameForm } else { refusal }, at)
+        let entry = posts.on_refused(if is_same_form { Refusal::SameForm } else { refusal }, at);
+        entry.or_else(|| Some((Class::Retry, AccountName::of(&request.user).filter(|_| is_retry)?.object())))
+    }
+
+    /// Returns the class of a refused password that a server may have passed on for one of its users.
+    pub fn classify_passed_on(&mut self, source: IpAddr, at: Timestamp) -> Option<(Class, u32)> {
+        self.web_client((source, None), at)?.posts.on_refused(Refusal::Unclear, at)
     }
 }
 
@@ -137,21 +162,19 @@ impl Posts {
     }
 
     fn on_refused(&mut self, refusal: Refusal, at: Timestamp) -> Option<(Class, u32)> {
-        let has_browsed = std::mem::take(&mut self.pages) >= MIN_OTHER_PAGES;
-        self.last = refusal;
+        (self.last, self.pages, self.is_explained) = (refusal, 0, false);
         if refusal == Refusal::Unclear && !self.unclear.is_exceeded(MONITORING, MONITORING_LEAD, at) {
             return None;
         }
         self.unanswered = self.unanswered.saturating_add(1);
         let is_slow = at.since(self.timer.last) >= SHORTEST_TIMER;
         let is_timed = self.timer.is_regular(at) && is_slow && self.unanswered > 2;
-        let class = match refusal {
-            Refusal::Basic => return None,
-            _ if refusal == Refusal::Unclear || has_browsed => Class::UnclearPost,
-            _ if is_timed => Class::TimedPost,
-            _ => Class::Post,
-        };
-        Some((class, NO_ACCOUNT))
+        match refusal {
+            Refusal::Basic | Refusal::Shown => None,
+            Refusal::Unclear => Some((Class::UnclearPost, UNCLEAR_POSTS)),
+            _ if is_timed => Some((Class::TimedPost, NO_ACCOUNT)),
+            _ => Some((Class::Post, NO_ACCOUNT)),
+        }
     }
 
     /// Notes a redirected login. It is a success at a site that has refused the client in another way.
@@ -161,7 +184,29 @@ impl Posts {
             self.path = path;
         }
         let is_accepted = path == self.path && !matches!(self.last, Refusal::Returned | Refusal::Pending);
-        is_accepted.then(|| self.on_accepted(NO_ACCOUNT))?
+        is_accepted.then(|| self.on_same_login(request, NO_ACCOUNT))?
+    }
+
+    /// Notes a success at the path of the last refusal. With another query, it may be another form that needs no password.
+    fn on_same_login(&mut self, request: &LoggedRequest<'_>, account: u32) -> Option<(Class, u32)> {
+        if self.last != Refusal::Unclear && target_digest(request) == self.target {
+            self.on_accepted(account)
+        } else {
+            self.on_likely_login()
+        }
+    }
+
+    /// Notes a request that suggests a login, and that a guesser can send too.
+    fn on_likely_login(&mut self) -> Option<(Class, u32)> {
+        if self.unanswered == 0 || std::mem::replace(&mut self.is_explained, true) {
+            return None;
+        }
+        // Posts that may have been accepted need no allowance.
+        Some(if self.last == Refusal::Unclear {
+            (Class::Login, UNCLEAR_POSTS)
+        } else {
+            (Class::LikelyLogin, NO_ACCOUNT)
+        })
     }
 
     fn on_other(
@@ -181,6 +226,7 @@ impl Posts {
             {
                 return self.on_accepted(NO_ACCOUNT);
             }
+            Some(KnownLogin { meaning: Meaning::Likely, .. }) => return self.on_likely_login(),
             _ => {}
         }
         let is_served = matches!(request.status, 200..=299);
@@ -202,14 +248,17 @@ impl Posts {
         let is_post = *request.method == *b"POST";
         let user = AccountName::of(&request.user).filter(|_| has_user(request) && !is_post);
         let is_at_login = (is_post || user.is_some()) && path_digest(request) == self.path;
-        let is_accepted = match self.last {
-            Refusal::Certain | Refusal::Basic => is_at_login,
-            Refusal::Pending => false,
-            Refusal::SameForm => is_at_login || is_other_page,
+        let is_likely = match self.last {
+            Refusal::Certain | Refusal::Basic | Refusal::SameForm if is_at_login => {
+                return self.on_same_login(request, user.map_or(NO_ACCOUNT, AccountName::object));
+            }
+            Refusal::Basic | Refusal::Shown => false,
+            Refusal::Certain | Refusal::Pending => self.pages >= MIN_OTHER_PAGES,
+            Refusal::SameForm => is_other_page,
             Refusal::Returned => follows_redirect,
             Refusal::Unclear => is_at_login || is_served,
         };
-        is_accepted.then(|| self.on_accepted(user.map_or(NO_ACCOUNT, AccountName::object)))?
+        is_likely.then(|| self.on_likely_login())?
     }
 
     /// Notes that the client has loaded a login page. It may also be the next step, such as `/login/code`.
@@ -235,7 +284,7 @@ impl Posts {
         if self.last == Refusal::Pending {
             self.site = None;
         }
-        self.last = Refusal::Certain;
+        (self.last, self.is_explained) = (Refusal::Certain, true);
         if account != NO_ACCOUNT && self.accounts.contains(&account) {
             return Some((Class::Login, account));
         }

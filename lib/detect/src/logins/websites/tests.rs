@@ -50,7 +50,10 @@ fn counted(requests: &str, seconds_between: u64) -> (usize, usize) {
         }
     }
     let number_of = |wanted: &[Class]| classes.iter().filter(|class| wanted.contains(class)).count();
-    (number_of(&[Class::Post, Class::TimedPost]), number_of(&[Class::FirstLogin, Class::Login]))
+    (
+        number_of(&[Class::Post, Class::TimedPost]),
+        number_of(&[Class::FirstLogin, Class::Login, Class::LikelyLogin]),
+    )
 }
 
 #[test]

@@ -3,10 +3,11 @@
 use super::{IpAddr, Timestamp, Trust};
 use crate::{
     logins::{AccountName, Credential},
+    standing::Sender,
     web::path_of,
 };
 use netguard_core::{
-    balance::{Class, Entry, Tries},
+    balance::{Class, Entry, NO_ACCOUNT, Tries},
     decision::Proof,
     escape,
     evidence::{EvidenceRecord, Fact, LogSummary, LoginShape},
@@ -32,6 +33,10 @@ pub struct LogFact {
     pub user: Option<AccountName>,
     /// The service of a refused login, unless it is SSH.
     pub service: Option<AccountService>,
+    /// Number of passwords in such a refusal that count as no login, since clients try several mechanisms.
+    pub further_passwords: u8,
+    /// Who can have wanted a request.
+    pub sender: Sender,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,8 +64,20 @@ pub enum LogFinding {
 }
 
 impl LogFact {
-    pub(super) const fn new(source: IpAddr, at: Timestamp, finding: LogFinding) -> Self {
-        Self { source, port: None, at, finding, most: Trust::Proven, sample: None, user: None, service: None }
+    #[must_use]
+    pub const fn new(source: IpAddr, at: Timestamp, finding: LogFinding) -> Self {
+        Self {
+            source,
+            port: None,
+            at,
+            finding,
+            most: Trust::Proven,
+            sample: None,
+            user: None,
+            service: None,
+            further_passwords: 0,
+            sender: Sender::Program,
+        }
     }
 
     /// Returns a finding in a request.
@@ -105,12 +122,20 @@ impl LogFact {
         if let Some(user) = self.user.filter(|_| trust == Trust::Proven) {
             record.objects_mut(Fact::LoggedUser).insert(user.few_bits().into());
         }
+        if self.further_passwords > 0 && trust == Trust::Proven {
+            let object = self.user.map_or(NO_ACCOUNT, AccountName::object);
+            let count = self.further_passwords.into();
+            record.count_entry(Entry { class: Class::Retry, port: service.1, object, count });
+        }
         if count == 0 && !matches!(self.finding, LogFinding::Attacks { .. }) {
             return;
         }
         let trust = trust.min(self.most);
         if trust == Trust::Proven {
             record.proof = record.proof.max(Proof::Handshake);
+        }
+        if self.sender != Sender::Program {
+            record.counters.add(Fact::PageRequest, 1);
         }
         // Proven logins name their port in a shape.
         if trust != Trust::Proven || !matches!(self.finding, LogFinding::RefusedLogin { .. }) {
@@ -125,10 +150,11 @@ impl LogFact {
                 add_refusing_endpoint(record, service, 1);
             }
             LogFinding::Attacks { attacks, page, request } => {
-                let new = if count > 0 { attacks } else { AttackSet::default() };
+                let new = if count > 0 { self.sender.counted(attacks) } else { AttackSet::default() };
                 add_attacks(record, new, page, trust == Trust::Proven);
                 // A supposed scan is often just a request for a page that does not exist here.
-                if trust == Trust::Proven && attacks.iter().any(|attack| attack != Attack::Scan) {
+                let is_exploit = attacks.iter().any(|attack| attack != Attack::Scan);
+                if trust == Trust::Proven && is_exploit && self.sender != Sender::Reader {
                     record.counters.add(Fact::LoggedAttack, 1);
                     record.objects_mut(Fact::LoggedAttack).insert(request);
                 }

@@ -4,7 +4,7 @@
 //! A user who mistypes may still log in on the same connection, and then nothing counts. So a connection counts
 //! when it ends without a login. It counts earlier if it is certainly an attack: after more wrong passwords than a
 //! person types, or if the source was refused on another connection too. A connection of an existing user that only
-//! offered keys does not count.
+//! offered keys does not count. A name that cannot log in is reported at once, since no later line names it before OpenSSH 7.5.
 
 use super::{IpAddr, LineContext, LogFinding, Login, LoginMethod, Timestamp};
 use crate::{
@@ -94,11 +94,11 @@ impl LoginAttempts {
         if login.port.is_none() && login.message != LoginMessage::Announcement {
             self.note_password(Some(login.source), context);
         }
+        // A client cannot change its name within a connection. `User … not allowed` is the only line about an existing
+        // user that has no port.
+        let is_refused_name = !login.is_known_user || login.port.is_none();
         match login.message {
-            // Before OpenSSH 7.3, no later line names the user. Only the name counts, since packets show the connection too.
-            LoginMessage::Announcement if login.port.is_none() && !login.is_known_user => {
-                return Some(LogFinding::RefusedLogin { total: 0, new: 0, credential: Credential::Key });
-            }
+            LoginMessage::Announcement if is_refused_name => {}
             // The next module may accept a password that this one refuses.
             LoginMessage::PamModule | LoginMessage::Announcement => return None,
             // Clients offer all their keys first, and may then try a password. The end of the connection shows
@@ -115,6 +115,11 @@ impl LoginAttempts {
         connection.at = connection.at.max(at);
         if connection.is_accepted {
             return None;
+        }
+        if login.message == LoginMessage::Announcement {
+            // Only the name counts so far, since packets show the connection too.
+            let name = LogFinding::RefusedLogin { total: 0, new: 0, credential: Credential::Absent };
+            return (!std::mem::replace(&mut connection.is_reported, true)).then_some(name);
         }
         connection.count(login, context.log);
         if login.message == LoginMessage::End && login.is_known_user && !connection.has_password {

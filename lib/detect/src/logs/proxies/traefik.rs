@@ -60,6 +60,17 @@ fn read_common(line: &[u8]) -> Option<LoggedRequest<'_>> {
     })
 }
 
+/// Whether a line is a request in the format `common`, which ends with `NUMBER "ROUTER" "SERVER" 12ms`.
+pub(in crate::logs) fn is_common(line: &[u8]) -> bool {
+    let mut words = line.trim_ascii_end().rsplit(|byte| *byte == b' ');
+    let is_number = |word: &[u8]| number::<u64>(word).is_some();
+    let is_quoted = |word: &[u8]| word.starts_with(b"\"") && word.ends_with(b"\"");
+    words.next().and_then(|word| word.strip_suffix(b"ms")).is_some_and(is_number)
+        && words.by_ref().take(2).filter(|word| is_quoted(word)).count() == 2
+        && words.next().is_some_and(is_number)
+        && read_common(line).is_some()
+}
+
 /// Whether a line is in the format `common`, at least up to the user name.
 pub(in crate::logs) fn begins_like_common(line: &[u8]) -> bool {
     // A trusted `X-Forwarded-For` takes the place of the address. It begins with any text, and ends with an address.

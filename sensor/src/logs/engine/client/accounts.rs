@@ -18,6 +18,14 @@ use netguard_core::{
 use netguard_detect::logs::{LogFact, LogFinding, Trust};
 use std::net::IpAddr;
 
+/// What a refusal counts as.
+#[derive(Debug, Clone, Copy)]
+enum Counted {
+    Logins(u8),
+    /// The second or third line about one connection.
+    FurtherPassword,
+}
+
 /// Claims the connection of a success, so that no refusal can.
 pub(super) fn claim_success(host: &Host, attempt: &Attempt<'_>, at: LineTime) {
     let (author, now) = (attempt.author(), attempt.line.read_at);
@@ -39,8 +47,16 @@ pub(super) fn attribute(
     now: Timestamp,
 ) -> Option<Attribution> {
     let (attribution, count) = weigh(host, finding, service, now)?;
-    if let Found::Fact(LogFact { finding: LogFinding::RefusedLogin { new, .. }, .. }) = &mut finding.found {
-        *new = count;
+    if let Found::Fact(LogFact {
+        finding: LogFinding::RefusedLogin { total, new, .. },
+        further_passwords,
+        ..
+    }) = &mut finding.found
+    {
+        match count {
+            Counted::Logins(count) => *new = count,
+            Counted::FurtherPassword => (*total, *new, *further_passwords) = (0, 0, *further_passwords + 1),
+        }
     }
     Some(attribution)
 }
@@ -50,7 +66,7 @@ fn weigh(
     finding: &Finding,
     service: AccountService,
     now: Timestamp,
-) -> Option<(Attribution, u8)> {
+) -> Option<(Attribution, Counted)> {
     let Found::Fact(LogFact { source, finding: LogFinding::RefusedLogin { new, credential, .. }, .. }) =
         finding.found
     else {
@@ -61,9 +77,9 @@ fn weigh(
     let latest = witness.connections(source, now).filter(|known| fits(known, service, author));
     let latest = latest.min_by_key(|known| known.age);
     let assumed = Attribution::at_port(published.or(service.ports().first().copied())?, now).connection;
-    let with = |trust, obstacle, count| {
-        Some((Attribution { trust, obstacle, ..Attribution::proven(latest.or(assumed)) }, count))
-    };
+    let proven = Attribution::proven(latest.or(assumed));
+    let with =
+        |trust, obstacle, count| Some((Attribution { trust, obstacle, ..proven }, Counted::Logins(count)));
     let is_protected = *author == Author::Service;
     let is_connected =
         latest.is_some() || is_protected && (published.is_some() || witness.has_connected(source, now));
@@ -90,8 +106,11 @@ fn weigh(
     // Any user can claim any number of attempts, so each needs a connection.
     let needed = if is_protected { 1 } else { logins };
     let claimed: u8 = (0..needed).map(|_| u8::from(claim(witness, source, service, author, now))).sum();
-    // A message has many recipients.
-    if refusals.forgives(claimed > 0) || claimed == 0 && !credential.is_password() {
+    let is_forgiven = refusals.forgives(claimed > 0);
+    if is_forgiven && is_protected && credential.is_password() {
+        Some((proven, Counted::FurtherPassword))
+    } else if is_forgiven || claimed == 0 && !credential.is_password() {
+        // A message has many recipients.
         with(Trust::Shown, None, 0)
     } else if is_protected {
         with(Trust::Proven, None, refusals.count_logged(logins))

@@ -70,7 +70,7 @@ impl Claims {
         let new = || LoginRequests { count: 0, origin, at };
         if let Some(known) = self.requests.renew(request.source, MAX_CLIENTS, new) {
             let before = if at.since(known.at) <= CLAIMED_WITHIN { known.count } else { 0 };
-            let count = before + u16::from(meaning != Meaning::Accepted);
+            let count = before + u16::from(!matches!(meaning, Meaning::Accepted | Meaning::Likely));
             *known = LoginRequests { count: count.min(MAX_UNCLAIMED), origin, at };
         }
     }

@@ -18,7 +18,7 @@ use netguard_core::{
 };
 use netguard_detect::{
     logins::{AccountName, Credential, LoginEvent, LoginEvidence, LoginService, Observer, Outcome},
-    logs::{LogFinding, Trust},
+    logs::{LogFact, LogFinding, Trust},
 };
 
 /// Ports from this one are taken for data connections of FTP.
@@ -33,9 +33,14 @@ pub(super) const fn service_of(login: &Login<'_>) -> LoginService {
     }
 }
 
-/// Returns the login in the line of an application.
-pub(super) fn at_application(attempt: &Attempt<'_>) -> Option<Found> {
+/// Returns what counts in the line of an application.
+pub(super) fn at_application(host: &Host, attempt: &Attempt<'_>, at: Timestamp) -> Option<Found> {
     let (application, login) = (attempt.application()?, attempt.login()?);
+    if login.message == LoginMessage::PassedOn {
+        let (class, object) = host.witness.logins.lock().classify_passed_on(login.source, at)?;
+        let fact = LogFact::new(login.source, at, LogFinding::Entry { class, object });
+        return Some(Found::Fact(LogFact { port: login.port, ..fact }));
+    }
     let is_accepted = attempt.is_accepted_login();
     // A success without an account explains only refusals without one.
     let account = AccountName::of(login.user).filter(|_| application.shows_accepted_accounts);
@@ -146,6 +151,7 @@ fn event(finding: &Finding, trust: Trust, endpoint: Service) -> Option<LoginEven
     let refused = LoginEvent { account: fact.user, trust: trust.min(fact.most), ..refused };
     match fact.finding {
         LogFinding::RefusedRequest { .. } => Some(refused),
+        LogFinding::RefusedLogin { total: 0, .. } if fact.service.is_some() => None,
         LogFinding::RefusedLogin { credential, new, .. } => {
             let (service, logins) = match fact.service {
                 // Packets may have counted this refusal already, but not for its account.

@@ -8,8 +8,13 @@ use crate::logs::{
         host::Host,
     },
 };
-use netguard_core::{evidence::EvidenceRecord, subject::Subject, time::Timestamp};
-use netguard_detect::logs::{LogFact, LogFinding};
+use netguard_core::{
+    balance::{Class, Entry},
+    evidence::EvidenceRecord,
+    subject::Subject,
+    time::Timestamp,
+};
+use netguard_detect::logs::{LogFact, LogFinding, http_request};
 use std::{
     net::IpAddr,
     time::{Duration, Instant},
@@ -34,7 +39,7 @@ impl Announcements {
         Self { remaining: Vec::new(), next_round: Instant::now(), due: Instant::now() + STEP_EVERY }
     }
 
-    /// Makes an empty record for each user and each served inside source that is due. It gets its standing as all records do.
+    /// Makes a record for each user and each served inside source that is due. It gets its standing as all records do.
     pub(super) fn announce(
         &mut self,
         host: &Host,
@@ -43,8 +48,8 @@ impl Announcements {
         at: Timestamp,
     ) {
         let logins = &host.witness.logins;
-        let mut users = logins.lock().standings.take_new_users();
-        users.extend(logins.lock().standings.take_new_inside());
+        announce_new_users(host, collected, at);
+        let mut users = logins.lock().standings.take_new_inside();
         if self.next_round <= now {
             (self.remaining, self.next_round) =
                 (logins.lock().standings.to_announce(at), now + ANNOUNCE_EVERY);
@@ -55,8 +60,21 @@ impl Announcements {
             let step = if collected.is_full() { 0 } else { STEP_USERS };
             users.extend(self.remaining.drain(self.remaining.len().saturating_sub(step)..));
         }
-        for user in users {
-            record_about(host, collected, user, at);
+        users.into_iter().for_each(|user| announce(host, collected, user, at));
+    }
+}
+
+pub(super) fn announce_new_users(host: &Host, collected: &mut CollectedEvidence, at: Timestamp) {
+    let users = host.witness.logins.lock().standings.take_new_users();
+    users.into_iter().for_each(|user| announce(host, collected, user, at));
+}
+
+/// Makes a record with the names of a source's accounts, so that judges take none of them for a name that bots share.
+fn announce(host: &Host, collected: &mut CollectedEvidence, source: IpAddr, at: Timestamp) {
+    let names = host.witness.logins.lock().standings.names_in_use(source, at);
+    if let Some(record) = record_about(host, collected, source, at) {
+        for name in names {
+            record.add_entry(Entry { class: Class::KnownName, port: 0, object: name.object(0), count: 1 });
         }
     }
 }
@@ -71,12 +89,20 @@ pub(super) fn note_request(
     let Some(request) = attempt.request().filter(|_| attempt.author().is_known()) else {
         return [None, None];
     };
+    let (log, mut history) = (attempt.log.id().0, host.witness.logins.lock());
+    if host.is_replay && !facts.is_empty() {
+        history.standings.screen_logged(request.source, &http_request(request), at);
+    }
     let found = facts.first_mut().map(|fact| &mut fact.finding);
-    let mut history = host.witness.logins.lock();
-    let probe = history.standings.on_request(request, attempt.log.id().0, found, at);
+    let probe = history.standings.on_request(request, log, found, at);
     let login =
         history.classify_login(request, at).map(|(class, object)| LogFinding::Entry { class, object });
-    [probe, login].map(|finding| Some(LogFact::of_request(request, at, finding?)))
+    if facts.is_empty() && probe.is_none() && login.is_none() {
+        return [None, None];
+    }
+    let sender = history.standings.sender_of(request, log, at);
+    facts.iter_mut().for_each(|fact| fact.sender = sender);
+    [probe, login].map(|finding| Some(LogFact { sender, ..LogFact::of_request(request, at, finding?) }))
 }
 
 /// Lets the coordinator check whether a blocked client whose packets this host does not see should have been refused.

@@ -1,6 +1,6 @@
 //! Refused logins at mail, FTP and database servers.
 
-use super::scene::{ATTACKER, CUSTOMER, Scene, blocked, throttled};
+use super::scene::{ATTACKER, CUSTOMER, Scene, throttled};
 use crate::logs::{Author, Log};
 use netguard_core::logs::AccountService;
 use netguard_detect::evidence::{AccountSession, LoginOutcome};
@@ -82,7 +82,7 @@ fn webmail_gets_room_for_each_of_its_accounts() {
     for source in [CUSTOMER, ATTACKER] {
         fail(&mut scene, &log, "root", source);
     }
-    assert_eq!(scene.decisions(), blocked(ATTACKER));
+    assert_eq!(scene.decisions(), throttled(ATTACKER));
 }
 
 #[test]

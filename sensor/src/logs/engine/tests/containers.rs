@@ -237,6 +237,12 @@ fn lines_that_a_client_can_have_written_block_nobody() {
     assert!(describe(scene.logs.reports())[0].why.contains("clients can write whole lines"));
 }
 
+/// Returns refusals of ten mailboxes, whose names contain the address of a customer.
+fn refused_mailboxes(source: &str) -> Vec<(u32, String)> {
+    let refusal = "imap-login: Info: Disconnected (auth failed, 1 attempts)";
+    ('a'..='j').map(|name| (1, format!("{refusal}: user=<{name}{CUSTOMER}>, rip={source}"))).collect()
+}
+
 #[test]
 fn a_mail_server_in_a_container_has_only_its_own_clients_blocked() {
     let Some(mut node) = Node::new() else { return };
@@ -244,24 +250,20 @@ fn a_mail_server_in_a_container_has_only_its_own_clients_blocked() {
     let log = node.scene.sink.register_container(new, Container { is_pod: false, ..pod(1) });
     for (source, port) in [(ATTACKER, 993), (CUSTOMER, 30_002)] {
         node.connect_to_port(source, port);
-        let line = format!(
-            "imap-login: Info: Disconnected (auth failed, 1 attempts): user=<{CUSTOMER}>, rip={source}"
-        );
-        node.scene.judge(&log, &Author::Service, &vec![(1, line); 10]);
+        node.scene.judge(&log, &Author::Service, &refused_mailboxes(source));
     }
     assert_eq!(node.scene.decisions(), blocked(ATTACKER));
 }
 
 #[test]
 fn logins_other_than_http_count_only_in_a_trusted_pod() {
-    let line = format!("imap-login: Info: Disconnected (auth failed, 1 attempts): user=<a>, rip={ATTACKER}");
     for is_trusted in [false, true] {
         let Some(mut node) = Node::new() else { return };
         node.connect_to_port(ATTACKER, 993);
         let new = NewLog { name: "/0.log", program: "dovecot", format: AccessFormat::default() };
         let log = node.scene.sink.register_container(new, Container { is_trusted, ..pod(1) });
         log.set_open();
-        node.scene.judge(&log, &Author::Service, &vec![(1, line.clone()); 10]);
+        node.scene.judge(&log, &Author::Service, &refused_mailboxes(ATTACKER));
         assert_eq!(node.scene.decisions() == blocked(ATTACKER), is_trusted);
         assert_eq!(node.remedies().contains("logs.trusted_workloads"), !is_trusted);
     }

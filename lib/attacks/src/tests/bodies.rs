@@ -1,4 +1,4 @@
-use crate::web::AttackDetector;
+use crate::AttackDetector;
 use netguard_core::web::BodyFormat;
 
 const FORM: &str = "application/x-www-form-urlencoded";

@@ -89,11 +89,15 @@ pub(super) fn is_search(parameter: &[u8]) -> bool {
     is_among(name(parameter), SEARCH_PARAMETERS)
 }
 
+/// Returns whether a parameter is one for search terms, or for other text of a user.
+pub(super) fn is_free_text(parameter: &[u8]) -> bool {
+    is_search(parameter) || is_among(name(parameter), TEXT_PARAMETERS)
+}
+
 /// Returns whether a parameter contains prose. `parameter` is the parameter as it was sent, `spelled` its
 /// normalised form.
 pub(super) fn is_prose(parameter: &[u8], spelled: &[u8]) -> bool {
-    let name = name(parameter);
-    if !is_among(name, SEARCH_PARAMETERS) && !is_among(name, TEXT_PARAMETERS) {
+    if !is_free_text(parameter) {
         return false;
     }
     let value = memchr(b'=', spelled).and_then(|equals| spelled.get(equals + 1..)).unwrap_or_default();

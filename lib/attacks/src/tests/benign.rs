@@ -1,5 +1,5 @@
 use super::get;
-use crate::web::{AttackDetector, HttpRequest};
+use crate::{AttackDetector, HttpRequest};
 
 #[test]
 fn ordinary_requests_raise_no_alarm() {

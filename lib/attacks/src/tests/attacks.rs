@@ -1,5 +1,5 @@
 use super::{BROWSER, get};
-use crate::web::{AttackDetector, HttpRequest};
+use crate::{AttackDetector, HttpRequest};
 use netguard_core::web::Attack;
 
 /// Tries every target as written, escaped as by browsers, and with all characters but letters and digits

@@ -20,24 +20,26 @@ static WORDS: LazyLock<Option<AhoCorasick>> = LazyLock::new(|| {
         .ok()
 });
 
+/// The last listed word in a path.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct ListedWord {
-    pub(crate) digest: u64,
+pub struct ListedWord {
+    pub digest: u64,
     /// Whether the path is deeper than one directory. Repositories, wikis and APIs have many such paths with one word.
-    pub(crate) is_deep: bool,
+    pub is_deep: bool,
     /// Whether it names a secret or a hole, and not an application that has users.
-    pub(crate) is_secret: bool,
+    pub is_secret: bool,
     /// Number of directories before it, and the length of the path up to its end.
-    pub(crate) directories: usize,
-    pub(crate) end: usize,
+    pub directories: usize,
+    pub end: usize,
 }
 
 impl ListedWord {
-    pub(crate) fn find(path: &[u8]) -> Option<Self> {
+    #[must_use]
+    pub fn find(path: &[u8]) -> Option<Self> {
         let found = WORDS.as_ref()?.find_iter(path).last()?;
         let word = path.get(found.range())?.to_ascii_lowercase();
         let depth = |text: &[u8]| text.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).count();
-        let is_last = found.end() == path.len();
+        let is_last = found.end() == path.len() || word.ends_with(b".php") && path[found.end()] == b'/';
         // Nothing but a scanner tries one listed script in many directories.
         let is_file = is_last && (word.ends_with(b".php") || word.ends_with(b".xml"));
         let digest = AttackDetector::path_hash(&HttpRequest { target: &word, ..HttpRequest::default() });
@@ -51,6 +53,12 @@ impl ListedWord {
             directories: depth(path.get(..found.start())?),
             end: found.end(),
         })
+    }
+
+    /// Whether it names a secret of the site itself. A deeper file may be that of a user.
+    #[must_use]
+    pub const fn is_secret_of_site(self) -> bool {
+        self.is_secret && (self.directories <= 1 || !self.is_deep)
     }
 }
 
