@@ -332,6 +332,33 @@ pub enum Command {
         /// reasons. It is no error if there is no such import. Given several times, the first reason that exists is used
         #[arg(long, value_name = "REASON", requires = "what")]
         only: Vec<String>,
+        /// Lift only the decisions about exactly this prefix, and none within it
+        #[arg(long, requires = "what", conflicts_with = "only")]
+        exact: bool,
+    },
+    /// Let a block last longer, with its origin, reason and ports as they are
+    #[command(after_help = "Example:\n  netguard prolong 203.0.113.7 --for 7d")]
+    Prolong {
+        /// Address or prefix, or the id of one decision
+        #[arg(id = "what", value_name = "TARGET")]
+        target: String,
+        /// Time from now until its new end, such as 4h or 30d
+        #[arg(long, value_parser = parse_seconds, value_name = "DURATION")]
+        ttl: u64,
+        /// Reason, for the record
+        #[arg(long, default_value = "")]
+        reason: String,
+    },
+    /// Take back a block, an unblock or a change of the allowlist
+    #[command(
+        after_help = "Examples:\n  netguard undo      # your last change\n  netguard undo 57   # an entry of `netguard audit`"
+    )]
+    Undo {
+        /// Number of the change in the audit trail [default: your last change]
+        number: Option<u64>,
+        /// Reason, for the record
+        #[arg(long, default_value = "")]
+        reason: String,
     },
     /// Show access rules, the rate limits of websites, and trusted lists
     #[command(
@@ -566,6 +593,9 @@ pub enum Command {
         /// Number of most recent entries to show; 0 for all
         #[arg(long, visible_alias = "limit", default_value_t = 50)]
         last: usize,
+        /// Only entries with these words; an address or prefix finds those that overlap it
+        #[arg(long, value_name = "WORDS")]
+        search: Option<String>,
     },
     /// Give CrowdSec's bouncers and similar programs a key to read the blocks
     Bouncers {

@@ -143,9 +143,13 @@ pub(crate) async fn execute(
         Command::Unblock { target: None, reason, filter, .. } => {
             unblock::lift_selected(filter, reason, cluster, output).await
         }
-        Command::Unblock { target: Some(target), reason, only, .. } if only.is_empty() => {
-            decisions::unblock(target, reason, cluster, output).await
+        Command::Unblock { target: Some(target), reason, only, exact, .. } if only.is_empty() => {
+            decisions::unblock(target, reason, exact, cluster, output).await
         }
+        Command::Prolong { target, ttl, reason } => {
+            decisions::prolong(target, ttl, reason, cluster, output).await
+        }
+        Command::Undo { number, reason } => decisions::undo(number, reason, cluster, output).await,
         Command::Unblock { target: Some(target), reason, only, .. } => {
             decisions::unblock_imported(&target, reason, &only, cluster, output).await
         }
@@ -208,7 +212,9 @@ pub(crate) async fn execute(
             watch::list(request, last, cluster, output).await
         }
         Command::Policy { command } => policy::execute(command, cluster, output).await,
-        Command::Audit { command: None, after, last } => audit::show(after, last, cluster, output).await,
+        Command::Audit { command: None, after, last, search } => {
+            audit::show(after, last, search, cluster, output).await
+        }
         Command::Audit { command: Some(AuditCommand::Verify { heads, ca }), .. } => {
             audit::verify(&heads, &ca, cluster, output).await
         }

@@ -1,28 +1,39 @@
-//! A change that a person can make: the same in the address of its preview, in the form that confirms it, and in its undo.
+//! A change that a person can make: the same in the address of its dialog, in the dialog's form, and in its undo.
 
 mod access;
+mod account;
 mod action;
 mod alerts;
 mod capture;
 mod carry_out;
+mod channels;
 mod enforcement;
 mod feeds;
+mod field;
 mod honeytokens;
 mod hosts;
+mod known;
 mod models;
 mod people;
+pub(crate) mod policy;
 mod request;
 mod sources;
 mod suspects;
-mod words;
 
 pub(crate) use action::{Action, Trial, Words};
 pub(crate) use carry_out::Done;
-pub(crate) use feeds::FeedForm;
+pub(crate) use channels::send_test;
+pub(crate) use field::{Control, Field, Wrong};
+pub(crate) use known::Known;
 
-use crate::parts::link;
+use crate::{
+    parts::{format_length, link},
+    untrusted::text,
+};
+use maud::{Html, html};
 use netguard_daemon::config::parse_duration;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Declares each act with its name in addresses, and its [`Action`].
 macro_rules! acts {
@@ -56,7 +67,11 @@ macro_rules! acts {
 acts! {
     Block "block" = sources::BLOCK,
     Throttle "throttle" = sources::THROTTLE,
+    /// Moves the end of a decision.
+    Prolong "prolong" = sources::PROLONG,
     Unblock "unblock" = sources::UNBLOCK,
+    /// Restores the state before a change of decisions or of the allowlist.
+    Undo "undo" = sources::UNDO,
     /// Exempts a prefix from all blocks.
     Allow "allow" = sources::ALLOW,
     /// Ends such an exemption.
@@ -65,12 +80,25 @@ acts! {
     Forget "forget" = sources::FORGET,
     Expect "expect" = suspects::EXPECT,
     Unexpect "unexpect" = suspects::UNEXPECT,
+    SetMode "set-mode" = policy::MODE,
+    SetStrictness "set-strictness" = policy::STRICTNESS,
+    SetDurations "set-durations" = policy::DURATIONS,
+    SetTrusted "set-trusted" = policy::TRUSTED,
+    SetKind "set-kind" = policy::KIND,
+    EditPolicy "edit-policy" = policy::EDIT,
+    RestorePolicy "restore-policy" = policy::RESTORE,
+    AddRule "add-rule" = access::ADD_RULE,
+    SetRuleMode "set-rule-mode" = access::SET_RULE_MODE,
+    RemoveRule "remove-rule" = access::REMOVE_RULE,
+    LimitSite "limit-site" = access::LIMIT_SITE,
+    RemoveSite "remove-site" = access::REMOVE_SITE,
     AcceptRanges "accept-ranges" = access::ACCEPT,
     Acknowledge "acknowledge" = alerts::ACKNOWLEDGE,
     Resolve "resolve" = alerts::RESOLVE,
     Silence "silence" = alerts::SILENCE,
     Unsilence "unsilence" = alerts::UNSILENCE,
-    RemoveChannel "remove-channel" = alerts::REMOVE_CHANNEL,
+    AddChannel "add-channel" = channels::ADD,
+    RemoveChannel "remove-channel" = channels::REMOVE,
     /// Lets all hosts enforce what is limited to canaries.
     Promote "promote" = enforcement::PROMOTE,
     /// Takes back what is limited to canaries.
@@ -88,6 +116,7 @@ acts! {
     ActivateModel "activate-model" = models::ACTIVATE,
     ModelsOff "models-off" = models::OFF,
     ModelsOn "models-on" = models::ON,
+    AddHost "add-host" = hosts::ADD,
     RemoveHost "remove-host" = hosts::REMOVE,
     RenameHost "rename-host" = hosts::RENAME,
     ReplaceHost "replace-host" = hosts::REPLACE,
@@ -104,64 +133,74 @@ acts! {
     RemovePerson "remove-person" = people::REMOVE,
     SignOutPerson "sign-out-person" = people::SIGN_OUT,
     RemoveSecondFactor "remove-second-factor" = people::REMOVE_SECOND_FACTOR,
+    CreateApiToken "create-api-token" = account::CREATE_TOKEN,
+    RevokeApiToken "revoke-api-token" = account::REVOKE_TOKEN,
+    /// Ends one of the person's own sessions, or all.
+    EndSession "end-session" = account::END_SESSION,
 }
 
-/// A change with its parameters. Those that it does not need are empty.
+/// A change with the values of its fields.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Change {
     pub(crate) act: Act,
     /// What it is about: an address or prefix, or the id or name of a decision, an alert, a rollout or a person.
     #[serde(default, alias = "prefix")]
     pub(crate) what: String,
-    /// For how long, such as `4h`. Empty: as long as the cluster does by default.
-    #[serde(default)]
-    pub(crate) ttl: String,
-    /// Why, for the audit trail.
-    #[serde(default)]
-    pub(crate) reason: String,
-    /// The verdict about an alert, the role of a person, or the kind and format of a honeytoken.
-    #[serde(default, rename = "as")]
-    pub(crate) choice: String,
-    /// For a silence: alerts about this host, and about these attackers. For a honeytoken, `host` is the URL of its decoy.
-    #[serde(default)]
-    pub(crate) host: String,
-    #[serde(default)]
-    pub(crate) source: String,
-    /// For a resolved alert: its ATT&CK technique. Only forms have it.
-    #[serde(default)]
-    pub(crate) technique: String,
-    /// For a feed: its settings. Only forms have them, and no links.
+    /// The other fields, by their names in [`Action::fields`].
     #[serde(flatten)]
-    pub(crate) feed: Box<FeedForm>,
+    values: BTreeMap<String, String>,
 }
 
 impl Change {
     pub(crate) fn new(act: Act, what: impl Into<String>) -> Self {
-        let [ttl, reason, choice, host, source, technique] = Default::default();
-        Self { act, what: what.into(), ttl, reason, choice, host, source, technique, feed: Box::default() }
+        Self { act, what: what.into(), values: BTreeMap::new() }
     }
 
-    /// Returns the address of the page that says what the change would do.
+    /// Returns it with this value in a field.
+    pub(crate) fn with(mut self, name: &str, value: impl Into<String>) -> Self {
+        self.values.insert(name.to_owned(), value.into());
+        self
+    }
+
+    /// Returns the value of a field, or an empty text.
+    pub(crate) fn get(&self, name: &str) -> &str {
+        if name == "what" { &self.what } else { self.values.get(name).map_or("", String::as_str) }
+    }
+
+    /// Returns it with exactly these fields, so that nothing takes effect that a form does not show.
+    pub(crate) fn limited_to(&self, fields: &[Field]) -> Self {
+        let value = |field: &Field| field.cleaned(self.values.get(field.name).unwrap_or(&field.initial));
+        let others = fields.iter().filter(|field| field.name != "what");
+        let values = others.map(|field| (field.name.to_owned(), value(field))).collect();
+        Self { act: self.act, what: self.what.trim().to_owned(), values }
+    }
+
+    /// Returns the address of its dialog.
     pub(crate) fn preview_link(&self) -> String {
-        let Self { act, what, ttl, reason, choice, host, source, .. } = self;
-        let parameters: [(&str, &str); 7] = [
-            ("act", act.name()),
-            ("what", what),
-            ("ttl", ttl),
-            ("as", choice),
-            ("host", host),
-            ("source", source),
-            ("reason", reason),
-        ];
-        link("/ui/preview", &parameters)
+        let values = self.values.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        let all: Vec<_> =
+            [("act", self.act.name()), ("what", &self.what)].into_iter().chain(values).collect();
+        link("/ui/preview", &all)
     }
 
-    /// Returns the duration in seconds. 0: none is given.
-    ///
-    /// Errors: why the text is no duration.
-    pub(crate) fn seconds(&self) -> Result<u64, String> {
-        if self.ttl.is_empty() { Ok(0) } else { Ok(parse_duration(&self.ttl)?.as_secs()) }
+    /// Returns it as an instruction, such as "Block 198.51.100.0/24 for 4 hours". `name` is what people call its subject.
+    pub(crate) fn title(&self, name: &str) -> Html {
+        let name = if name.is_empty() { self.what.as_str() } else { name };
+        let lasting = parse_duration(self.get("ttl")).ok().filter(|length| !length.is_zero());
+        html! {
+            ((self.act.action().title)(text(name), self))
+            @if let Some(length) = lasting { " for " (in_words(length)) }
+        }
     }
+}
+
+/// Returns a duration in whole words if it has a single unit, such as "4 hours".
+fn in_words(length: std::time::Duration) -> String {
+    let short = format_length(length);
+    let unit = [(" d", "day"), (" h", "hour"), (" min", "minute")].into_iter().find_map(|(suffix, unit)| {
+        Some(crate::parts::counted(short.strip_suffix(suffix)?.parse::<u64>().ok()?, unit))
+    });
+    unit.unwrap_or(short)
 }
 
 #[cfg(test)]
@@ -170,10 +209,31 @@ mod tests {
     use axum::extract::Query;
 
     #[test]
+    fn a_change_is_an_instruction_that_people_read() {
+        let title =
+            |change: Change| change.title("").into_string().replace("<bdi>", "").replace("</bdi>", "");
+        let block = || Change::new(Act::Block, "198.51.100.0/24");
+        assert_eq!(
+            title(block().with("ttl", "4h").with("as", "web")),
+            "Block 198.51.100.0/24 at websites for 4 hours"
+        );
+        assert_eq!(title(block().with("ttl", "90m")), "Block 198.51.100.0/24 for 1 h 30 min");
+        assert_eq!(title(Change::new(Act::SetRole, "alice").with("as", "admin:owner")), "Make alice owner");
+    }
+
+    #[test]
+    fn a_value_without_a_field_has_no_effect() {
+        for &act in Act::ALL {
+            let change = Change::new(act, " x ").with("unseen", "1");
+            let limited = change.limited_to(&change.fields(&Known::default()));
+            assert_eq!((limited.what.as_str(), limited.get("unseen")), ("x", ""), "{act:?}");
+        }
+    }
+
+    #[test]
     fn a_change_is_read_from_the_address_of_its_preview() {
         for &act in Act::ALL {
-            let change =
-                Change { ttl: "4h".into(), choice: "a&b".into(), ..Change::new(act, "198.51.100.0/24") };
+            let change = Change::new(act, "198.51.100.0/24").with("ttl", "4h").with("as", "a&b");
             let address = change.preview_link().parse().unwrap();
             assert_eq!(Query::<Change>::try_from_uri(&address).unwrap().0, change);
         }

@@ -10,6 +10,7 @@ mod decisions;
 mod decoys;
 mod events;
 mod explain;
+mod framed;
 mod history;
 mod hosts;
 mod intel;
@@ -35,7 +36,7 @@ use axum::{
 use http::{StatusCode, Uri};
 
 /// Returns the routes of all pages.
-pub(crate) fn routes() -> Router<Console> {
+pub(crate) fn routes(console: Console) -> Router<Console> {
     Router::new()
         .route("/ui/", get(now::show))
         .route("/ui/counts", get(counts::show))
@@ -45,24 +46,19 @@ pub(crate) fn routes() -> Router<Console> {
         .route("/ui/decisions", get(decisions::show))
         .route("/ui/allowlist", get(allowlist::show))
         .route("/ui/alerts", get(alerts::show))
-        .route("/ui/alerts/channel", get(alerts::show_form).post(alerts::add_channel))
         .route("/ui/alerts/test", post(alerts::test_channel))
         .route("/ui/history", get(history::show))
         .route("/ui/traffic", get(traffic::show))
         .route("/ui/suspects", get(suspects::show))
-        .route("/ui/access", get(access::show).post(access::preview))
+        .route("/ui/access", get(access::show))
         .route("/ui/intel", get(intel::show))
         .route("/ui/decoys", get(decoys::show))
         .route("/ui/models", get(models::show))
         .route("/ui/quality", get(quality::show))
         .route("/ui/hosts", get(hosts::show))
-        .route("/ui/hosts/add", post(hosts::add::create))
         .route("/ui/hosts/packets", post(hosts::capture::save))
-        .route("/ui/policy", get(policy::show).post(policy::preview))
-        .route("/ui/policy/settings", post(policy::preview_settings))
-        .route("/ui/policy/apply", post(policy::apply))
-        .route("/ui/preview", get(preview::several::show).post(preview::confirm))
-        .route(preview::several::CONFIRM, post(preview::several::confirm))
+        .route("/ui/policy", get(policy::show))
+        .route("/ui/preview", get(preview::show).post(preview::submit))
         .route("/ui/audit", get(audit::show))
         .route("/ui/people", get(people::show))
         .route("/ui/account", get(account::show))
@@ -71,9 +67,6 @@ pub(crate) fn routes() -> Router<Console> {
         .route("/ui/account/second-factor/confirm", post(account::second_factor::confirm))
         .route("/ui/account/second-factor/renew", post(account::second_factor::renew))
         .route("/ui/account/second-factor/remove", post(account::second_factor::remove))
-        .route("/ui/account/sessions", post(account::end_sessions))
-        .route("/ui/account/tokens", post(account::create_token))
-        .route("/ui/account/tokens/revoke", post(account::revoke_token))
         .route("/ui/sign-in", get(sign_in::show).post(sign_in::sign_in))
         .route("/ui/sign-in/code", get(sign_in::show).post(sign_in::second_step::finish))
         .route("/ui/link/{secret}", get(sign_in::show_link).post(sign_in::use_link))
@@ -82,6 +75,7 @@ pub(crate) fn routes() -> Router<Console> {
         .route("/ui/sign-out", post(sign_in::sign_out))
         .route(EVENTS, get(events::events))
         .route("/ui/assets/{name}", get(asset))
+        .layer(axum::middleware::from_fn_with_state(console, framed::problems))
 }
 
 /// Answers requests for addresses that do not exist.

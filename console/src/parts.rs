@@ -16,7 +16,9 @@ mod numbers;
 mod page;
 mod range;
 mod ranking;
+mod remedies;
 mod services;
+mod settings;
 mod table;
 mod tile;
 mod view;
@@ -26,13 +28,13 @@ pub(crate) use crate::{
     moment::{Moment, format_length},
     shell::shell,
 };
-pub(crate) use actor::{action, actor};
+pub(crate) use actor::{activity, actor};
 pub(crate) use alerts::{alert_title, is_of_honeytoken};
 pub(crate) use attacks::{
     DECISIONS, Ranks, Shown, attack, attack_title, attacked_hosts, country, describe, latest_attacks,
     location, location_credit, selection,
 };
-pub(crate) use badge::{Tone, badge, decision_end, state, state_badge};
+pub(crate) use badge::{Tone, active_badge, badge, decision_end, has_ended, state, state_badge};
 pub(crate) use chart::{Bar, Chart, Daily, Series, chart, millionths};
 pub(crate) use conversations::{
     Talks, affected_peers, agent_address, central_address, count_once, data_size, host_names, recent_flows,
@@ -50,6 +52,7 @@ pub(crate) use page::{head, page, prose};
 pub(crate) use range::{Range, range_links};
 pub(crate) use ranking::{Rank, Ranking, ranking};
 pub(crate) use services::{services_line, services_tile};
+pub(crate) use settings::setting_changes;
 pub(crate) use table::{Column, Field, filters, next_page, table};
 pub(crate) use tile::{Tile, change, short_count, tiles};
 pub(crate) use view::View;

@@ -92,7 +92,7 @@ impl Problem {
             Self::SignedOut { .. } => "You are not signed in",
             Self::ForeignForm => "This form was not sent by NetGuard",
             Self::Forbidden(_) => "Your role does not allow this",
-            Self::Refused(_) => "Refused",
+            Self::Refused(_) => "This is not possible",
             Self::NotFound => "There is no such page",
             Self::TooMany { .. } => "Too many requests",
             Self::Unavailable(_) => "No coordinator answers",
@@ -109,7 +109,8 @@ impl Problem {
                     "Nothing has been changed. Another website may have tried to act in your name. If you pressed the button "
                     "yourself, open the page again and repeat it there."
                 }
-                Self::Forbidden(why) | Self::Refused(why) => { (sentence(why)) ". Nothing has been changed." }
+                Self::Forbidden(why) => { (sentence(why)) ". Nothing has been changed." }
+                Self::Refused(why) => { (sentence(&why.replace('`', ""))) "." }
                 Self::NotFound => "Check the address.",
                 Self::TooMany { retry_after } => { "Try again in " (retry_after.as_secs()) " s." }
                 Self::Unavailable(why) => {
@@ -131,7 +132,6 @@ impl IntoResponse for Problem {
             main #main.narrow {
                 h1 { (self.title()) }
                 p { (self.explanation()) }
-                @if matches!(self, Self::Refused(_)) { p { "Go back in your browser to correct it." } }
                 p { a.button href="/ui/" { "Open the overview" } }
             }
         };
@@ -139,6 +139,8 @@ impl IntoResponse for Problem {
         if let Some(wait) = self.retry_after() {
             response.headers_mut().insert(RETRY_AFTER, HeaderValue::from(wait.as_secs()));
         }
+        // Pages show it again with the menu, if somebody is signed in.
+        response.extensions_mut().insert(self);
         response
     }
 }

@@ -6,17 +6,15 @@ use netguard_proto::{
     change::with_id,
     json::{
         AlertDetails, Alerts, AllowlistEntry, AuditEntry, Blocklist, Explanation, Flows, Indicators, People,
-        PolicyPreview, Report, Rollout, Silence, Status,
+        Report, Rollout, Silence, Status,
     },
     v1::{
-        Agent, ApplyPolicyRequest, ExplainRequest, GetPolicyRequest, GetReportRequest, GetStatusRequest,
-        HostPage, HostQuery, ListAgentsRequest, ListAlertsRequest, ListAllowlistRequest, ListAuditRequest,
-        ListDecisionsRequest, ListFlowsRequest, ListIndicatorsRequest, ListPeopleRequest,
-        ListRolloutsRequest, ListSilencesRequest, PolicyDocument, PreviewRequest, PreviewResponse,
-        TestPolicyRequest, preview_request::Change as Request,
+        Agent, ExplainRequest, GetPolicyRequest, GetReportRequest, GetStatusRequest, HostPage, HostQuery,
+        ListAgentsRequest, ListAlertsRequest, ListAllowlistRequest, ListAuditRequest, ListDecisionsRequest,
+        ListFlowsRequest, ListIndicatorsRequest, ListPeopleRequest, ListRolloutsRequest, ListSilencesRequest,
+        PolicyDocument, PreviewRequest, PreviewResponse, preview_request::Change as Request,
     },
 };
-use std::time::Duration;
 
 /// The most hosts whose addresses get names on a page.
 pub(crate) const MAX_NAMED_HOSTS: u32 = 1_000;
@@ -121,19 +119,6 @@ impl Visitor {
     /// Returns a version of the policy. 0: the current one.
     pub(crate) async fn policy(&self, version: u64) -> Result<PolicyDocument, Problem> {
         Ok(self.cluster().get_policy(GetPolicyRequest { version }).await?.into_inner())
-    }
-
-    pub(crate) async fn apply_policy(&self, request: ApplyPolicyRequest) -> Result<Vec<String>, Problem> {
-        Ok(self.cluster().apply_policy(request).await?.into_inner().notes)
-    }
-
-    pub(crate) async fn test_policy(
-        &self,
-        time_limit: Duration,
-        request: TestPolicyRequest,
-    ) -> Result<PolicyPreview, Problem> {
-        let mut cluster = self.console.cluster.as_person_within(time_limit, &self.credential);
-        Ok(cluster.test_policy(request).await?.into_inner().into())
     }
 
     /// Returns what a change would do. `id` is that of the request with which it will be made.

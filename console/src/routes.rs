@@ -13,7 +13,7 @@ pub(crate) fn router(console: Console, assistant: Option<Assistant>) -> Router {
     Router::new()
         .route("/", get(|| async { Redirect::to("/ui/") }))
         .route("/ui", get(|| async { Redirect::to("/ui/") }))
-        .merge(pages::routes())
+        .merge(pages::routes(console.clone()))
         .merge(rest::routes())
         .merge(compat::routes())
         .merge(assistant.map(assistant::routes).unwrap_or_default())

@@ -35,14 +35,8 @@ const MAX_BODY_BYTES: usize = 64 << 10;
 /// Largest body of a request with a policy or the list of a feed, in bytes. Forms encode it, which makes it larger by up to a half.
 const MAX_POLICY_BYTES: usize = 3 << 19;
 /// The paths that take a policy.
-const POLICY_PATHS: [&str; 6] = [
-    "/ui/policy",
-    "/ui/policy/apply",
-    "/api/v1/policy",
-    "/api/v1/policy/test",
-    "/api/v1/preview",
-    "/api/v1/config",
-];
+const POLICY_PATHS: [&str; 5] =
+    ["/ui/preview", "/api/v1/policy", "/api/v1/policy/test", "/api/v1/preview", "/api/v1/config"];
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 
 /// Answers requests until `drain` starts.

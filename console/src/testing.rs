@@ -51,6 +51,14 @@ impl FakeCoordinator {
         self.answer("GetSession", |_: v1::GetSessionRequest| Ok(session("admin:viewer")));
     }
 
+    /// Returns the policy of the latest preview.
+    pub(crate) fn previewed_policy(&self) -> v1::ApplyPolicyRequest {
+        match self.requests::<v1::PreviewRequest>("Preview").pop().and_then(|request| request.change) {
+            Some(v1::preview_request::Change::ApplyPolicy(request)) => request,
+            other => panic!("no policy was previewed: {other:?}"),
+        }
+    }
+
     /// From now on, no leader confirms the answers.
     pub(crate) fn mark_stale(&self) {
         self.add_metadata(STALE_METADATA, "1");

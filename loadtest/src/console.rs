@@ -6,6 +6,7 @@ mod browser;
 mod charts;
 mod conversations;
 mod decisions;
+mod dialogs;
 mod figures;
 mod first_questions;
 mod forwarder;
@@ -62,6 +63,12 @@ pub struct ConsoleArgs {
     /// Check only what the console shows of the past: a made-up week of 40 hosts, and unusual histories. --short alone leaves that out
     #[arg(long)]
     pub week: bool,
+    /// Check only the dialogs: changes by keyboard, with a real firewall and a relay. With --screenshots, also take their pictures
+    #[arg(long)]
+    pub dialogs: bool,
+    /// Seed of the values that are typed into dialogs
+    #[arg(long, default_value_t = 1)]
+    pub seed: u64,
     /// Number of made-up days, which have to fit into the 30 that coordinators keep; --short has only 2
     #[arg(long, default_value_t = DAYS, value_parser = clap::value_parser!(u32).range(2..=29))]
     pub days: u32,
@@ -101,7 +108,7 @@ pub fn print_routes() {
 pub async fn run(args: &ConsoleArgs) -> anyhow::Result<ExitCode> {
     let binaries = Binaries::find(args.common.bin_dir.as_deref())?;
     tools::require(tools::WORLD, false)?;
-    if args.screenshots.is_some() || args.stay.is_some() {
+    if !args.dialogs && (args.screenshots.is_some() || args.stay.is_some()) {
         return show_week(&binaries, args).await.map(|()| ExitCode::SUCCESS);
     }
     tools::require(tools::BROWSER, false)?;
@@ -109,7 +116,16 @@ pub async fn run(args: &ConsoleArgs) -> anyhow::Result<ExitCode> {
     let real_model = args.assistant_url.as_deref().map(|url| RealModel::new(url, &args.assistant_model));
     let real_model = real_model.transpose()?;
     let mut figures = ConsoleFigures::default();
-    if args.week || !args.short {
+    if args.dialogs || !(args.short || args.week) {
+        tools::require(tools::DEMO, false)?;
+        in_world_with_hosts(1, async |world| {
+            let checked = dialogs::check(world, &binaries, args, &mut figures).await;
+            conclude(world, checked, &mut figures);
+            Ok(())
+        })
+        .await?;
+    }
+    if args.week || !(args.short || args.dialogs) {
         in_world_with_hosts(0, async |world| {
             let checked = check_week(world, &binaries, args, &mut figures).await;
             conclude(world, checked, &mut figures);
@@ -117,7 +133,7 @@ pub async fn run(args: &ConsoleArgs) -> anyhow::Result<ExitCode> {
         })
         .await?;
     }
-    if !args.week {
+    if !(args.week || args.dialogs) {
         tools::require(tools::DEMO, false)?;
         in_world(async |world| {
             let measured = measure_all(world, &binaries, args, real_model.as_ref(), &mut figures).await;

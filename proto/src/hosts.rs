@@ -81,12 +81,13 @@ impl HostPage {
         let worst = gaps().min();
         self.hosts += 1;
         let suspected = host.iter().find(|row| row.is_suspected).map(|row| row.id.to_owned());
-        self.attention += u32::from(worst.is_some() || suspected.is_some());
+        self.attention += u32::from(host.iter().any(Row::needs_attention));
         self.suspected.extend(suspected);
         self.services.get_or_insert_default().add_host(host);
         self.missing += u32::from(gaps().any(|gap| gap != Gap::Impaired));
+        let unprotected = host.iter().any(Row::has_unprotected_service).then_some("unprotected");
         let behind = host.iter().any(|row| row.is_behind).then_some("behind");
-        if let Some(state) = worst.map(Gap::name).or(behind) {
+        if let Some(state) = worst.map(Gap::name).or(unprotected).or(behind) {
             *self.states.entry(state.to_owned()).or_default() += 1;
         }
         for row in host.iter().filter(|row| row.role == "responder" && !row.is_revoked && !row.is_gone) {

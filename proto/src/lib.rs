@@ -14,6 +14,7 @@ pub mod json;
 pub mod methods;
 pub mod report;
 pub mod rest;
+pub mod search;
 
 // Generated code refers to other packages by their paths, so the modules have the same structure as the
 // packages.

@@ -13,6 +13,9 @@ pub enum AlertCommand {
         /// Number of alerts to show, the most severe first
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=2000))]
         limit: u32,
+        /// Only those with an attacker that overlaps this address or prefix
+        #[arg(long, value_name = "PREFIX")]
+        source: Option<String>,
     },
     /// Show an alert, and which channels were notified of it
     Show {

@@ -14,7 +14,7 @@ const GROUPS: [(&str, &str); 7] = [
     ("Investigate", "suspects events watch detections flows campaigns capture audit"),
     (
         "Detection and enforcement",
-        "enforce policy access forget rollouts packs feeds decoys honeytoken models quality",
+        "enforce policy access prolong undo forget rollouts packs feeds decoys honeytoken models quality",
     ),
     ("Other systems", "import export outputs bouncers proxy-config"),
     ("Fleet", "config token sensors responders relays consoles agents coordinators"),

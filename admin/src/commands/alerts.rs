@@ -139,6 +139,12 @@ impl View for Channels {
             ]
         });
         let mut lines = vec![table(["NAME", "AT LEAST", "KINDS", "HOSTS", "ADDED BY"], rows)];
+        let failed = self.channels.iter().filter_map(|it| Some((&it.name, it.failed_test.as_ref()?)));
+        lines.extend(
+            failed.map(|(name, why)| {
+                format!("the last test of {name} failed: {}", crate::escape::one_line(why))
+            }),
+        );
         lines.extend(self.waiting.iter().map(|name| format!("{name} gets nothing until a relay takes it")));
         lines.join("\n")
     }
@@ -166,18 +172,21 @@ pub(super) async fn execute(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    match command.unwrap_or(AlertCommand::List { all: false, limit: 0 }) {
-        AlertCommand::List { all, limit } => {
-            let request = ListAlertsRequest { id: 0, with_ended: all, limit };
-            let listed =
-                cluster.call(Retry::Safe, async |mut client| client.list_alerts(request).await).await?;
+    match command.unwrap_or(AlertCommand::List { all: false, limit: 0, source: None }) {
+        AlertCommand::List { all, limit, source } => {
+            let request =
+                ListAlertsRequest { id: 0, with_ended: all, limit, source: source.unwrap_or_default() };
+            let listed = cluster
+                .call(Retry::Safe, async |mut client| client.list_alerts(request.clone()).await)
+                .await?;
             let more = listed.count as usize > listed.alerts.len();
             output.show_list(&Alerts::from(listed), more, "`alerts list --limit 2000` shows all")
         }
         AlertCommand::Show { id } => {
-            let request = ListAlertsRequest { id, with_ended: true, limit: 0 };
-            let listed =
-                cluster.call(Retry::Safe, async |mut client| client.list_alerts(request).await).await?;
+            let request = ListAlertsRequest { id, with_ended: true, ..ListAlertsRequest::default() };
+            let listed = cluster
+                .call(Retry::Safe, async |mut client| client.list_alerts(request.clone()).await)
+                .await?;
             output.show(&AlertDetails::from(listed))
         }
         AlertCommand::Silences => {

@@ -24,14 +24,13 @@ impl View for Audit {
         let rows = self.entries.iter().map(|entry| {
             [
                 entry.number.to_string(),
-                entry.at.clone().unwrap_or_default(),
-                entry.actor.clone(),
+                crate::moment::format_utc(entry.at_us).unwrap_or_default(),
                 entry.action.clone(),
-                entry.subject.clone(),
+                entry.sentence.clone(),
                 entry.outcome.clone(),
             ]
         });
-        table(["NUMBER", "AT", "ACTOR", "ACTION", "SUBJECT", "OUTCOME"], rows)
+        table(["NUMBER", "AT", "ACTION", "WHO DID WHAT", "OUTCOME"], rows)
     }
 }
 
@@ -212,12 +211,15 @@ fn leaf(entry: &v1::AuditEntry) -> AuditLeaf {
 pub(super) async fn show(
     after: u64,
     last: usize,
+    search: Option<String>,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let mut audit = Audit { next: after, ..Audit::default() };
+    let only = search.map(|search| v1::AuditFilter { search, ..v1::AuditFilter::default() });
     loop {
-        let request = ListAuditRequest { after: audit.next, limit: PAGE_SIZE, ..ListAuditRequest::default() };
+        let request =
+            ListAuditRequest { after: audit.next, limit: PAGE_SIZE, only: only.clone(), before: None };
         let page =
             cluster.call(Retry::Safe, async |mut client| client.list_audit(request.clone()).await).await?;
         let (before, empty) = (audit.next, page.entries.is_empty());

@@ -1,4 +1,4 @@
-//! `block`, `unblock` of one target, and `blocklist`.
+//! `block`, `prolong`, `unblock` of one target, `undo`, and `blocklist`.
 
 use super::{
     block_around, change,
@@ -17,8 +17,8 @@ use netguard_core::decision::Ports;
 use netguard_proto::{
     json::{Blocklist, WriteResult, format_prefix},
     v1::{
-        BlockRequest, ForgetRequest, ListDecisionsRequest, Origin, Selection, UnblockRequest, Verb,
-        WriteResponse, preview_request::Change,
+        BlockRequest, ForgetRequest, ListDecisionsRequest, Origin, ProlongRequest, Selection, UnblockRequest,
+        UndoRequest, Verb, WriteResponse, preview_request::Change,
     },
 };
 use serde::Serialize;
@@ -70,14 +70,37 @@ pub(super) async fn forget(
 }
 
 pub(super) async fn unblock(
-    target: String,
+    what: String,
+    reason: String,
+    exact: bool,
+    cluster: &mut Cluster,
+    output: &mut Output<'_>,
+) -> Result<(), Failure> {
+    let request =
+        UnblockRequest { what, reason, exact, request_id: new_request_id()?, ..UnblockRequest::default() };
+    change::make(Retry::Safe, Change::Unblock(request), cluster, output).await
+}
+
+pub(super) async fn prolong(
+    what: String,
+    ttl_seconds: u64,
+    reason: String,
+    cluster: &mut Cluster,
+    output: &mut Output<'_>,
+) -> Result<(), Failure> {
+    let request = ProlongRequest { what, ttl_seconds, reason, request_id: new_request_id()? };
+    change::make(Retry::Safe, Change::Prolong(request), cluster, output).await
+}
+
+pub(super) async fn undo(
+    number: Option<u64>,
     reason: String,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let request =
-        UnblockRequest { what: target, reason, request_id: new_request_id()?, ..UnblockRequest::default() };
-    change::make(Retry::Safe, Change::Unblock(request), cluster, output).await
+        UndoRequest { number: number.unwrap_or(0), log_index: 0, reason, request_id: new_request_id()? };
+    change::make(Retry::Safe, Change::Undo(request), cluster, output).await
 }
 
 /// Lifts the decision that a request names by its id. It is no error if it has ended already.

@@ -22,7 +22,9 @@ use netguard_proto::{
 /// none of them changes something.
 pub(super) fn has_preview(command: &Command) -> bool {
     match command {
-        Command::Block { .. } | Command::Forget { .. } => true,
+        Command::Block { .. } | Command::Prolong { .. } | Command::Undo { .. } | Command::Forget { .. } => {
+            true
+        }
         Command::Access { command } => command.is_some(),
         Command::Policy { command } => {
             matches!(command, PolicyCommand::Set { .. } | PolicyCommand::Apply { .. })

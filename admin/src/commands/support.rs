@@ -145,7 +145,7 @@ async fn query_output(query: Query, cluster: &mut Cluster) -> String {
             agents::list(agents::Listing::Agents(role), HostArgs::default(), cluster, &mut output).await
         }
         Query::Policy => policy::execute(PolicyCommand::Show { version: 0 }, cluster, &mut output).await,
-        Query::Audit => audit::show(0, MAX_RECORDS, cluster, &mut output).await,
+        Query::Audit => audit::show(0, MAX_RECORDS, None, cluster, &mut output).await,
     };
     match result {
         Ok(()) => String::from_utf8_lossy(&out).into_owned(),

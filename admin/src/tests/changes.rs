@@ -42,7 +42,7 @@ async fn a_preview_shows_whom_a_block_would_affect_and_blocks_nobody() {
         "It would stop 3 addresses that communicated with your hosts, since 2023-11-14 22:13:20 UTC",
         "203.0.113.9",
         "70 decisions about the same addresses would stay in force, of which these are 1",
-        "To take it back: netguard unblock 203.0.113.7",
+        "To take it back: netguard undo",
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }

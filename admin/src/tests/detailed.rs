@@ -357,7 +357,6 @@ pub(super) fn preview() -> PreviewResponse {
     let conversations = flows().conversations;
     let affected =
         AffectedPeers { conversations, addresses: 3, has_more: true, since: at(3), silent: vec![3] };
-    let undo = UnblockRequest { what: "6f0c1a".into(), ..UnblockRequest::default() };
     PreviewResponse {
         refused: String::new(),
         repeated: true,
@@ -372,9 +371,8 @@ pub(super) fn preview() -> PreviewResponse {
         canaries: texts(["web-1"]),
         affected: Some(affected),
         fingerprint: vec![0xf0, 0x0d],
-        undo_steps: Vec::new(),
         undo: Some(PreviewRequest {
-            change: Some(preview_request::Change::Unblock(undo)),
+            change: Some(preview_request::Change::Undo(UndoRequest::default())),
             after: Vec::new(),
         }),
         stopped: vec![],

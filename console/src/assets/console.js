@@ -1,4 +1,4 @@
-// Keeps open pages up to date, shows changes in a dialog, shows times in the browser's zone, lets people drag a period, and sends no form twice.
+// Keeps open pages up to date, shows changes in a dialog whose preview follows its fields, shows times in the browser's zone, lets people drag a period, and sends no form twice.
 // Everything else works without it.
 //
 // The console sends which topics have changed. The page then reads itself again, and replaces the parts that differ. A part in which
@@ -9,6 +9,8 @@
   const DOUBLE_CLICK = 1000; // in ms
   let sentAt = -DOUBLE_CLICK;
   document.addEventListener("submit", (event) => {
+    // A dialog knows by itself whether its change is under way.
+    if (event.target.matches(".change")) return;
     if (event.timeStamp - sentAt < DOUBLE_CLICK) event.preventDefault();
     else sentAt = event.timeStamp;
   });
@@ -43,6 +45,9 @@
       const needsDay = (form === "minute" || form === "seconds") && at.toDateString() !== today.toDateString();
       const year = Math.abs(at - today) > 300 * 86400e3 ? " " + at.getFullYear() : "";
       time.textContent = (needsDay ? FORMS.day(at) + year + " " : "") + FORMS[form](at);
+    }
+    for (const text of page.querySelectorAll("pre.commands")) {
+      text.after(Object.assign(document.createElement("button"), { type: "button", className: "copies", textContent: "Copy" }));
     }
     for (const bars of page.querySelectorAll(".bars")) {
       // A label is at the first bar of a round hour or a day of this zone, whose offset can change within a chart.
@@ -79,78 +84,187 @@
   // On a phone, a list shows only its search and the filters that are set.
   document.addEventListener("click", (event) => event.target.closest?.(".unfolds")?.form.classList.add("unfolded"));
 
+  // Without https, browsers have no clipboard for scripts, and the text is left selected.
+  document.addEventListener("click", async ({ target }) => {
+    if (!target.matches?.(".copies")) return;
+    getSelection().selectAllChildren(target.previousElementSibling);
+    const copied = navigator.clipboard?.writeText(target.previousElementSibling.textContent).then(() => true, () => false);
+    target.textContent = (await copied) ? "Copied" : "Selected: press Ctrl+C";
+  });
+
   // ---- changes in a dialog
 
-  // A preview, its result and its undo are pages of their own. Their main part is shown above the page on which the change began.
-  const isPreview = (address) => /^\/ui\/preview($|[/?])/.test(address);
+  // A change and its result are pages of their own. Their main part is shown above the page on which the change began.
+  const PREVIEW = "/ui/preview";
+  const TYPING_PAUSE = 300; // in ms
+  const RETRY_PAUSE = 2000; // in ms
   let dialog = null;
   // Where to go if a change has removed what this page is about. `null`: nothing was changed.
   let afterChange = null;
+  // The number of the latest request. The answers to earlier ones are out of date.
+  let latest = 0;
+  let nextPreview = null;
+
+  // Returns the status and the page of an answer. Status 0: there is none.
+  function load(address, fields) {
+    return new Promise((resolve) => {
+      const loading = new XMLHttpRequest();
+      loading.responseType = "document";
+      loading.open(fields ? "POST" : "GET", address);
+      loading.onloadend = () => {
+        const page = loading.response?.querySelector("main h1") ? loading.response : null;
+        if (page) [localise, nameCountries].forEach((work) => work(page));
+        resolve({ status: loading.status, page, isSignedOut: !!page && new URL(loading.responseURL).pathname === "/ui/sign-in" });
+      };
+      loading.send(fields);
+    });
+  }
 
   function createDialog() {
     const created = document.createElement("dialog");
     created.setAttribute("aria-labelledby", "dialog-title");
+    created.addEventListener("cancel", (event) => created.querySelector("[data-state=running]") && event.preventDefault());
     created.addEventListener("close", async () => {
+      // A browser closes it at the second Escape, whatever runs.
+      if (created.querySelector("[data-state=running]")) return created.showModal();
       created.remove();
-      dialog = null;
+      [dialog, latest] = [null, latest + 1];
       if (!afterChange) return;
       const answer = await fetch(location.href, { method: "HEAD" }).catch(() => null);
-      if (answer?.status === 404) location.assign(afterChange);
-      else location.reload();
+      if (answer?.status >= 400 && answer.status < 500) location.assign(afterChange);
+      else if (answer) location.reload();
     });
     return document.querySelector("main").appendChild(created);
   }
 
   function showInDialog(page) {
-    localise(page);
-    nameCountries(page);
-    // The page below has some of these ids too.
-    for (const element of page.querySelectorAll("main [id]")) element.id = "dialog-" + element.id;
-    for (const label of page.querySelectorAll("main label[for]")) label.htmlFor = "dialog-" + label.htmlFor;
     const closes = Object.assign(document.createElement("button"), { className: "closes", textContent: "×", ariaLabel: "Close" });
     closes.toggleAttribute("data-closes");
     dialog ??= createDialog();
     dialog.replaceChildren(closes, ...document.importNode(page.querySelector("main"), true).childNodes);
     const title = Object.assign(dialog.querySelector("h1"), { id: "dialog-title", tabIndex: -1 });
     if (!dialog.open) dialog.showModal();
-    title.focus();
+    ([...dialog.querySelectorAll("input[required]")].find((input) => !input.value) ?? title).focus();
     sentAt = -DOUBLE_CLICK;
   }
 
-  // `otherwise` does what the browser would have done, such as showing that there is no connection.
-  function openDialog(address, fields, otherwise) {
-    const loading = new XMLHttpRequest();
-    loading.responseType = "document";
-    loading.open(fields ? "POST" : "GET", address);
-    loading.onerror = otherwise;
-    loading.onload = () => {
-      const page = loading.response;
-      if (new URL(loading.responseURL).pathname === "/ui/sign-in" || !page?.querySelector("main h1")) return otherwise();
-      if (fields) afterChange = page.querySelector("a[data-closes]")?.getAttribute("href") ?? "/ui/";
-      showInDialog(page);
-    };
-    loading.send(fields);
+  async function openDialog(address) {
+    const own = ++latest;
+    document.body.classList.add("waits");
+    const { page, isSignedOut } = await load(address);
+    document.body.classList.remove("waits");
+    if (own !== latest) return;
+    // The browser then shows the sign-in, or that there is no connection.
+    if (!page || isSignedOut) location.assign(address);
+    else showInDialog(page);
+  }
+
+  // "checking": the preview is of earlier values. "running": the change is under way. "lost": its answer is missing.
+  function setState(form, state, notice) {
+    if (state) form.dataset.state = state;
+    else delete form.dataset.state;
+    form.querySelector(".fields").inert = state === "running" || state === "lost";
+    if (notice === undefined) return;
+    const note = Object.assign(document.createElement("p"), { className: "note", textContent: notice });
+    form.querySelector("[data-follows=notice]").replaceChildren(note);
+  }
+
+  // Takes the title, the preview and the marks of a new form. What the person has typed stays, and so does the focus.
+  function followFields(form, fresh) {
+    const controls = (within) => [...within.querySelectorAll(".field > [name]")];
+    const labels = (within) => controls(within).map((control) => control.previousElementSibling.textContent).join();
+    if (labels(form) !== labels(fresh)) {
+      const focused = document.activeElement.id;
+      for (const control of controls(fresh)) if (control.type === "password") control.value = form.elements[control.name]?.value ?? "";
+      form.querySelector(".fields").replaceWith(fresh.querySelector(".fields"));
+      document.getElementById(focused)?.focus();
+    } else {
+      for (const input of fresh.querySelectorAll(".fields > input[type=hidden]")) form.elements[input.name].value = input.value;
+      for (const control of controls(fresh)) form.elements[control.name].ariaInvalid = control.ariaInvalid;
+    }
+    for (const part of [...fresh.querySelectorAll("[data-follows]")]) {
+      form.querySelector(`[data-follows="${part.dataset.follows}"]`)?.replaceChildren(...part.childNodes);
+    }
+    form.querySelector("[aria-invalid]")?.closest("details")?.setAttribute("open", "");
+  }
+
+  // Shows an answer that is no result. `fate` says what became of the change.
+  function showAnswer(form, { page, isSignedOut }, fate) {
+    const fresh = page?.querySelector("form.change");
+    if (fresh) followFields(form, document.importNode(fresh, true));
+    if (fresh) setState(form, null);
+    else if (isSignedOut) setState(form, null, `You are signed out. ${fate} Sign in in another tab, and press the button again.`);
+    else if (page) setState(form, null, [...page.querySelectorAll("main h1, main p")].slice(0, 2).map((it) => it.textContent).join(". "));
+    else setState(form, null, `There is no connection. ${fate}`);
+  }
+
+  async function preview(form) {
+    const [own, fields] = [++latest, new URLSearchParams(new FormData(form))];
+    // Without the seal, the console changes nothing.
+    fields.delete("seal");
+    const answer = await load(PREVIEW, fields);
+    if (own === latest) showAnswer(form, answer, "Nothing has been changed.");
+  }
+
+  for (const type of ["input", "change"]) {
+    document.addEventListener(type, ({ target }) => {
+      const form = target.closest("form.change");
+      if (!form || target.name === "reason" && !target.ariaInvalid) return;
+      const waitsUntilLeft = target.matches("[data-when-left]");
+      if (type === "change" && !waitsUntilLeft) return;
+      latest += 1;
+      setState(form, "checking");
+      clearTimeout(nextPreview);
+      if (type === "change" || !waitsUntilLeft) nextPreview = setTimeout(() => preview(form), target.matches("select") ? 0 : TYPING_PAUSE);
+    });
+  }
+
+  // The same request takes effect once, so it is sent until there is an answer.
+  async function makeChange(form) {
+    if (["running", "lost"].includes(form.dataset.state)) return;
+    clearTimeout(nextPreview);
+    const [own, fields] = [++latest, new URLSearchParams(new FormData(form))];
+    const back = form.querySelector("a[data-closes]").getAttribute("href");
+    setState(form, "running", "Working on it …");
+    let answer = await load(PREVIEW, fields);
+    while (!answer.page || answer.status === 503) {
+      afterChange = back;
+      fields.set("again", "1");
+      setState(form, "lost", "There is no answer, so it is not known yet whether the change was made. Trying again: it takes effect only once.");
+      await new Promise((resolve) => setTimeout(resolve, RETRY_PAUSE));
+      if (own !== latest) return;
+      answer = await load(PREVIEW, fields);
+    }
+    // A channel is also stored if its test fails.
+    afterChange = back;
+    if (!answer.page.querySelector("[data-result]")) {
+      showAnswer(form, answer, fields.has("again") ? "It is not known whether the change was made." : "The change was not made.");
+      (form.querySelector("[aria-invalid]") ?? form.querySelector("button.primary")).focus();
+    } else if (form.closest("main > section")) {
+      form.replaceWith(document.importNode(answer.page.querySelector("[data-result]"), true));
+    } else {
+      showInDialog(answer.page);
+    }
   }
 
   document.addEventListener("click", (event) => {
     const control = event.target.closest?.("a[href], button[data-closes]");
     if (!control || event.ctrlKey || event.metaKey || event.shiftKey) return;
-    if (dialog && control.matches("[data-closes]")) dialog.close();
-    else if (isPreview(control.getAttribute("href")) && !isPreview(location.pathname)) openDialog(control.href, null, () => location.assign(control.href));
+    if (dialog?.querySelector("[data-state=running]")) event.preventDefault();
+    else if (dialog && control.matches("[data-closes]")) dialog.close();
+    else if (control.pathname === PREVIEW && location.pathname !== PREVIEW) openDialog(control.href);
     else return;
     event.preventDefault();
   });
-
   document.addEventListener("submit", (event) => {
     const [form, button] = [event.target, event.submitter];
-    const address = form.getAttribute("action");
-    // The buttons below a list lead to a preview too.
-    const changesRows = form.matches(".rows") && button?.name === "act" && button.value !== "export";
-    if (event.defaultPrevented || isPreview(location.pathname) || !(changesRows || isPreview(address))) return;
+    if (event.defaultPrevented) return;
+    if (form.matches(".change")) makeChange(form);
+    // The buttons below a list lead to a dialog too.
+    else if (form.matches(".rows") && button?.name === "act" && button.value !== "export") {
+      openDialog(form.getAttribute("action") + "?" + new URLSearchParams(new FormData(form, button)));
+    } else return;
     event.preventDefault();
-    const fields = new URLSearchParams(new FormData(form, button));
-    if (form.method === "post") openDialog(address, fields, () => form.submit());
-    else openDialog(address + "?" + fields, null, () => location.assign(address + "?" + fields));
   });
 
   // ---- choosing a period
@@ -160,6 +274,10 @@
       const at = new Date(input.value + "Z");
       input.value = new Date(at - at.getTimezoneOffset() * 60e3).toISOString().slice(0, 16);
     }
+    form.addEventListener("input", () => {
+      const { from, to } = form.elements;
+      to.setCustomValidity(to.value && to.value <= from.value ? "The period has to end after it begins." : "");
+    });
     form.addEventListener("formdata", ({ formData }) => {
       for (const name of ["from", "to"]) if (formData.get(name)) formData.set(name, new Date(formData.get(name)).toISOString());
     });

@@ -98,7 +98,7 @@ mod tests {
 
     fn shown(answer: &str) -> String {
         let text = HeldText { number: 3, label: "reason".into(), bytes: 9, text: "<b>lure".into() };
-        let change = Change { ttl: "4h".into(), ..Change::new(Act::Block, "198.51.100.0/24") };
+        let change = Change::new(Act::Block, "198.51.100.0/24").with("ttl", "4h");
         show(&Turn::new("?", answer, vec![text], vec![Prepared { number: 1, change }])).into_string()
     }
 

@@ -1,6 +1,9 @@
 //! Changes about rollouts.
 
-use super::action::{Action, Form, Input, Trial, Words};
+use super::{
+    Wrong,
+    action::{Action, Input, Trial, Words, only_reason},
+};
 use crate::{
     parts::{Place, counted},
     problem::Problem,
@@ -14,7 +17,7 @@ use netguard_proto::{
 
 pub(super) const PROMOTE: Action = Action {
     place: Place::Hosts,
-    form: Form { button: Some("Put it in force on all hosts"), ..Form::REASON },
+    fields: only_reason,
     title: |name, _| html! { "Put in force on all hosts: " (name) },
     request: |input| end_rollout(input).map(Request::PromoteRollout),
     preview: |trial| Box::pin(promote(trial)),
@@ -22,13 +25,13 @@ pub(super) const PROMOTE: Action = Action {
 
 pub(super) const REVERT: Action = Action {
     place: Place::Hosts,
-    form: Form { button: Some("Take it back"), ..Form::REASON },
+    fields: only_reason,
     title: |name, _| html! { "Take back: " (name) },
     request: |input| end_rollout(input).map(Request::RevertRollout),
     preview: |trial| Box::pin(revert(trial)),
 };
 
-fn end_rollout(input: Input<'_>) -> Result<EndRolloutRequest, Problem> {
+fn end_rollout(input: Input<'_>) -> Result<EndRolloutRequest, Wrong> {
     Ok(EndRolloutRequest { id: input.change.number()?, reason: input.reason })
 }
 
@@ -45,7 +48,7 @@ async fn promote(trial: Trial<'_>) -> Result<Words, Problem> {
     let effect = html! { (decisions) " in force on " (hosts) ", instead of " (canaries) "." };
     let troubled = reports.iter().filter(|(_, report)| !report.problem.is_empty());
     let warnings = troubled.map(|(host, report)| html! { (text(host)) " reports: " (text(&report.problem)) });
-    Ok(Words { name: summary, effects: vec![effect], warnings: warnings.collect() })
+    Ok(Words { name: summary, effects: vec![effect], warnings: warnings.collect(), ..Words::default() })
 }
 
 async fn revert(trial: Trial<'_>) -> Result<Words, Problem> {

@@ -1,96 +1,102 @@
 //! Changes about feeds.
 
-use super::action::{Action, Form, Input, PendingWords, Trial, Words};
+use super::{
+    Act, Change, Control, Field, Wrong,
+    action::{Action, Input, PendingWords, Trial, Words, no_fields},
+};
 use crate::{
     parts::{Place, counted, prose},
-    problem::Problem,
     untrusted::text,
 };
 use maud::{Html, html};
-use netguard_daemon::config::parse_duration;
-use netguard_proto::v1::{FeedChange, FeedSettings, SetFeedRequest, preview_request::Change as Request};
-use serde::{Deserialize, Serialize};
+use netguard_core::time::format_duration;
+use netguard_intel::CATALOGUE;
+use netguard_proto::{
+    json::Feed,
+    v1::{FeedChange, FeedSettings, SetFeedRequest, preview_request::Change as Request},
+};
 
-/// The settings of a feed as a form has them. An empty one stays as it is.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct FeedForm {
-    pub(crate) url: String,
-    pub(crate) provider: String,
-    pub(crate) secret: String,
-    pub(crate) every: String,
-    pub(crate) confidence: String,
-    /// A field named `action` would hide the address of its form from scripts.
-    pub(crate) effect: String,
-    pub(crate) inside: String,
-    pub(crate) reserved: String,
-    pub(crate) reliability: String,
-    pub(crate) format: String,
-    pub(crate) column: String,
-    pub(crate) lifetime: String,
-    pub(crate) except: String,
-    pub(crate) unexcept: String,
-    /// Entries in the place of a URL.
-    pub(crate) list: String,
+const PROVIDERS: [(&str, &str); 6] = [
+    ("", "recognised by the URL"),
+    ("url", "a list"),
+    ("taxii", "TAXII or OpenCTI"),
+    ("misp", "MISP"),
+    ("misp-feed", "a MISP feed"),
+    ("otx", "OTX"),
+];
+const EFFECTS: [(&str, &str); 4] = [
+    ("alert", "alert"),
+    ("block", "alert, and block its addresses"),
+    ("block-both", "alert, and block in both directions"),
+    ("list", "nothing: a list for the policy"),
+];
+
+/// Returns the fields of a new feed, or those of this one with its settings. An empty one stays as it is.
+pub(super) fn fields(feed: Option<&Feed>) -> Vec<Field> {
+    let now = |field: Field, of: fn(&Feed) -> Option<String>| match feed.and_then(of) {
+        Some(value) => field.initially(value),
+        None => field,
+    };
+    let more = |name, label| Field::text(name, label).folded();
+    let inside = [("", "as usual for it"), ("no", "on the internet"), ("yes", "in our own network")];
+    let reserved = [("", "as usual for it"), ("no", "are refused"), ("yes", "are taken")];
+    let effects = [("", "as usual for it")].into_iter().chain(EFFECTS);
+    // The URL that the cluster shows lacks the values of its query, so the field does not begin with it.
+    let url = Field::text("url", "URL").control(Control::Url).blamed();
+    let list = Field::text("list", "Entries instead of a URL").hint("One a line.").control(Control::Lines(4));
+    let sources = match feed.map(|feed| feed.sources.is_empty()) {
+        None => vec![url, list.folded()],
+        Some(true) => vec![list.blamed()],
+        Some(false) => vec![url.hint("Empty: as it is.")],
+    };
+    let fetching = [
+        now(Field::choice("provider", "Provider", PROVIDERS).folded(), |it| Some(it.provider.clone())),
+        now(Field::choice("inside", "Its server is", inside).folded(), |it| yes_or_no(it.allow_private)),
+        now(more("secret", "Secret").hint("The name of the file with its key on the coordinators."), |it| {
+            it.secret.clone()
+        }),
+        now(more("every", "Interval").hint("Such as 6h."), |it| Some(format_duration(it.every_seconds))),
+    ];
+    let reading = [
+        now(Field::choice("effect", "Action", effects), |it| Some(it.action.clone())),
+        more("format", "Format").hint("If it is not recognised."),
+        now(more("column", "Column, group or JSONPath with the entries"), |it| it.column.clone()),
+        more("except", "False positives to except").hint("Addresses, names or URLs."),
+        more("unexcept", "Exceptions to remove"),
+        now(more("lifetime", "Days after which an entry has no confidence left"), |it| {
+            Some(it.lifetime_days?.to_string())
+        }),
+        now(Field::choice("reserved", "Private and test ranges in it", reserved).folded(), |it| {
+            yes_or_no(it.allow_reserved)
+        }),
+        now(more("confidence", "Confidence, 0 to 100"), |it| Some(it.confidence?.to_string())),
+        now(more("reliability", "Percentage of each confidence that counts"), |it| {
+            Some(it.reliability.to_string())
+        }),
+    ];
+    let is_fetched = feed.is_none_or(|feed| !feed.sources.is_empty());
+    sources.into_iter().chain(fetching.into_iter().filter(|_| is_fetched)).chain(reading).collect()
 }
 
-impl FeedForm {
-    /// Returns the fields of a form, with those for a URL and for a list.
-    pub(crate) fn fields(&self, is_fetched: bool, has_list: bool) -> Html {
-        let input = |name: &str, label: &str, value: &str| {
-            html! {
-                label for=(name) { (label) } input id=(name) name=(name) value=(value) maxlength="2048" spellcheck="false" autocomplete="off";
-            }
-        };
-        let select = |name: &str, label: &str, chosen: &str, choices: &[(&str, &str)]| {
-            html! {
-                label for=(name) { (label) }
-                select id=(name) name=(name) { @for (value, words) in choices { option value=(value) selected[*value == chosen] { (words) } } }
-            }
-        };
-        let providers = [
-            ("", "recognised by the URL"),
-            ("url", "a list"),
-            ("taxii", "TAXII or OpenCTI"),
-            ("misp", "MISP"),
-            ("misp-feed", "a MISP feed"),
-            ("otx", "OTX"),
-        ];
-        html! {
-            @if is_fetched {
-                (input("url", "URL", &self.url))
-                (select("provider", "Provider", &self.provider, &providers))
-                (select("inside", "Its server is", &self.inside, &[("no", "on the internet"), ("yes", "in our own network (allow-private)")]))
-                (input("secret", "Secret: the name of the file with its key on the coordinators", &self.secret))
-                (input("every", "Interval, such as 6h", &self.every))
-            }
-            @if has_list {
-                label for="list" { "Entries in the place of a URL, one a line" }
-                textarea #list name="list" rows="4" maxlength="2000" spellcheck="false" { (self.list) }
-            }
-            (input("format", "Format, if it is not recognised", &self.format))
-            (input("column", "Column, group or JSONPath with the entries, if it is not recognised", &self.column))
-            (input("except", "False positives to except: addresses, names or URLs", &self.except))
-            (input("unexcept", "Exceptions to remove", &self.unexcept))
-            (input("lifetime", "Days after which an entry has no confidence left", &self.lifetime))
-            (select("reserved", "Private and test ranges in it", &self.reserved, &[("no", "are refused"), ("yes", "are taken (allow-reserved)")]))
-            (input("confidence", "Confidence, 0 to 100", &self.confidence))
-            (input("reliability", "Percentage of each confidence that counts", &self.reliability))
-            (select("effect", "Action", &self.effect, &[("alert", "alert"), ("block", "alert, and block its addresses"), ("block-both", "alert, and block in both directions"), ("list", "nothing: a list for the policy")]))
-        }
-    }
+fn yes_or_no(is_so: bool) -> Option<String> {
+    Some(if is_so { "yes" } else { "no" }.to_owned())
 }
 
 const fn action(
-    title: fn(Html, &super::Change) -> Html,
-    request: fn(Input<'_>) -> Result<Request, Problem>,
+    title: fn(Html, &Change) -> Html,
+    request: fn(Input<'_>) -> Result<Request, Wrong>,
 ) -> Action {
-    Action { place: Place::Intel, form: Form::SUBJECT, title, request, preview }
+    Action { place: Place::Intel, fields: no_fields, title, request, preview }
 }
 
-pub(super) const ADD: Action = action(|name, _| html! { "Add the feed " (name) }, |input| set(input, true));
-pub(super) const SET: Action =
-    action(|name, _| html! { "Change the feed " (name) }, |input| set(input, false));
+pub(super) const ADD: Action = Action {
+    fields: |_, _| [vec![Field::text("what", "Name").required()], fields(None)].concat(),
+    ..action(|name, _| html! { "Add the feed " (name) }, |input| set(input, true))
+};
+pub(super) const SET: Action = Action {
+    fields: |_, known| fields(known.feed.as_ref()),
+    ..action(|name, _| html! { "Change the feed " (name) }, |input| set(input, false))
+};
 pub(super) const REFRESH: Action =
     action(|name, _| html! { "Fetch " (name) " now" }, |it| Ok(FeedChange::Refresh.of(it.what)));
 pub(super) const ENABLE: Action =
@@ -102,71 +108,43 @@ pub(super) const ACCEPT: Action =
 pub(super) const REMOVE: Action =
     action(|name, _| html! { "Remove the feed " (name) }, |it| Ok(FeedChange::Remove.of(it.what)));
 
-fn set(Input { change, what: name, .. }: Input<'_>, add: bool) -> Result<Request, Problem> {
-    let (form, given) =
-        (&change.feed, |text: &str| Some(text.trim().to_owned()).filter(|text| !text.is_empty()));
-    let every =
-        given(&form.every).map(|every| parse_duration(&every)).transpose().map_err(Problem::Refused)?;
-    let percent = |text: &str| {
-        given(text)
-            .map(|number| number.parse())
-            .transpose()
-            .map_err(|_| Problem::Refused(format!("`{text}` is no number from 0 to 100")))
-    };
+fn set(Input { change, .. }: Input<'_>, add: bool) -> Result<Request, Wrong> {
+    let name = change.name("what")?;
+    let has_source = change.given("url").or(change.given("list")).is_some();
+    if add && !has_source && CATALOGUE.iter().all(|known| known.name != name) {
+        return Err(Wrong::at("url", "this is needed"));
+    }
+    let words = |field| change.get(field).split_whitespace().map(str::to_owned).collect();
     let settings = FeedSettings {
-        urls: given(&form.url).into_iter().collect(),
-        provider: given(&form.provider),
-        secret: given(&form.secret),
-        every_seconds: every.map(|every| every.as_secs()),
-        confidence: percent(&form.confidence)?,
-        reliability: percent(&form.reliability)?,
-        column: given(&form.column),
-        lifetime_days: percent(&form.lifetime)
-            .map_err(|_| Problem::Refused("the lifetime is a number of days".to_owned()))?,
-        except: form.except.split_whitespace().map(str::to_owned).collect(),
-        unexcept: form.unexcept.split_whitespace().map(str::to_owned).collect(),
-        format: given(&form.format),
-        action: given(&form.effect),
-        allow_private: given(&form.inside).map(|inside| inside == "yes"),
-        allow_reserved: given(&form.reserved).map(|reserved| reserved == "yes"),
+        urls: change.given("url").into_iter().collect(),
+        provider: change.given("provider"),
+        secret: change.given("secret"),
+        every_seconds: change.seconds("every")?,
+        confidence: change.whole("confidence")?,
+        reliability: change.whole("reliability")?,
+        column: change.given("column"),
+        lifetime_days: change.whole("lifetime")?,
+        except: words("except"),
+        unexcept: words("unexcept"),
+        format: change.given("format"),
+        // A field named `action` would hide the address of its form from scripts.
+        action: change.given("effect"),
+        allow_private: change.given("inside").map(|inside| inside == "yes"),
+        allow_reserved: change.given("reserved").map(|reserved| reserved == "yes"),
     };
-    Ok(Request::SetFeed(SetFeedRequest {
-        name,
-        add,
-        settings: Some(settings),
-        file: given(&form.list).map(String::into_bytes),
-        complete: false,
-    }))
+    let file = change.given("list").map(String::into_bytes);
+    Ok(Request::SetFeed(SetFeedRequest { name, add, settings: Some(settings), file, complete: false }))
 }
 
-/// Names all settings, since a link can carry ones that the person has not typed.
 fn preview(Trial { change, preview, .. }: Trial<'_>) -> PendingWords<'_> {
-    let (mut words, form) = (Words::default(), &change.feed);
-    let entries = form.list.split_whitespace().collect::<Vec<_>>().join(" ");
-    let settings = [
-        ("URL", &form.url),
-        ("Provider", &form.provider),
-        ("Interval", &form.every),
-        ("Confidence", &form.confidence),
-        ("Reliability", &form.reliability),
-        ("Format", &form.format),
-        ("Private and test ranges", &form.reserved),
-        ("Column", &form.column),
-        ("Lifetime in days", &form.lifetime),
-        ("New exceptions", &form.except),
-        ("Removed exceptions", &form.unexcept),
-        ("Entries", &entries),
-        ("Action", &form.effect),
-    ];
-    words.effects.push(html! { "Afterwards " (prose(&preview.outcome)) "." });
-    let given = settings.into_iter().filter(|(_, value)| !value.is_empty());
-    words.effects.extend(given.map(|(name, value)| html! { (name) ": " (text(value)) }));
-    if !form.secret.is_empty() || (change.act == super::Act::SetFeed && !form.url.is_empty()) {
-        words
-            .warnings
-            .push(html! { "Its server gets the feed's secret " (text(&form.secret)) ", if there is one." });
+    let mut words =
+        Words { effects: vec![html! { "Afterwards " (prose(&preview.outcome)) "." }], ..Words::default() };
+    if change.given("secret").is_some() || (change.act == Act::SetFeed && change.given("url").is_some()) {
+        words.warnings.push(
+            html! { "Its server gets the feed's secret " (text(change.get("secret"))) ", if there is one." },
+        );
     }
-    if form.inside == "yes" {
+    if change.get("inside") == "yes" {
         words.warnings.push(html! { "Coordinators may fetch it from inside addresses." });
     }
     if preview.made.count > 0 {

@@ -1,14 +1,17 @@
 //! Changes about honeytokens.
 
-use super::action::{Action, Choices, Form, Input, PendingWords, Trial, Words};
-use crate::parts::{Place, prose};
+use super::{
+    Field,
+    action::{Action, Input, Words, no_fields},
+};
+use crate::parts::Place;
 use maud::html;
 use netguard_proto::v1::{
     CreateHoneytokenRequest, RevokeHoneytokenRequest, preview_request::Change as Request,
 };
 
 /// Each kind, with its format unless that is the default.
-const FORMS: Choices = &[
+const FORMS: [(&str, &str); 11] = [
     ("login", "a login in .netrc"),
     ("login-env", "a login in a .env file"),
     ("key", "an API key in a .env file"),
@@ -24,24 +27,27 @@ const FORMS: Choices = &[
 
 pub(super) const CREATE: Action = Action {
     place: Place::Decoys,
-    form: Form { choices: FORMS, button: Some("Create it"), ..Form::SUBJECT },
+    fields: |_, _| {
+        vec![
+            Field::subject("Place")
+                .hint("Where you will put it, such as web-3:/root/.netrc. Each place gets its own."),
+            Field::choice("as", "Form", FORMS),
+            Field::text("host", "Endpoint").hint("The URL of a web decoy. Empty: an open one.").folded(),
+        ]
+    },
     title: |place, change| html! { "Create a honeytoken" @if !change.what.is_empty() { " for " (place) } },
     request: |Input { change, what: place, .. }| {
-        let (kind, format) = change.choice.split_once('-').unwrap_or((&change.choice, ""));
-        let [kind, format, endpoint] = [kind, format, change.host.trim()].map(str::to_owned);
+        let (kind, format) = change.get("as").split_once('-').unwrap_or((change.get("as"), ""));
+        let [kind, format, endpoint] = [kind, format, change.get("host")].map(str::to_owned);
         Ok(Request::CreateHoneytoken(CreateHoneytokenRequest { kind, place, format, endpoint }))
     },
-    preview,
+    preview: Words::of_cluster,
 };
 
 pub(super) const REVOKE: Action = Action {
     place: Place::Decoys,
-    form: Form::SUBJECT,
+    fields: no_fields,
     title: |id, _| html! { "Revoke the honeytoken " (id) },
     request: |input| Ok(Request::RevokeHoneytoken(RevokeHoneytokenRequest { id: input.what })),
-    preview,
+    preview: Words::of_cluster,
 };
-
-pub(super) fn preview(Trial { preview, .. }: Trial<'_>) -> PendingWords<'_> {
-    Words { effects: vec![html! { "Then " (prose(&preview.outcome)) "." }], ..Words::default() }.ready()
-}

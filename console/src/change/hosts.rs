@@ -1,9 +1,15 @@
-//! Removes, renames, replaces and labels a host. `Change::host` has its new name, or its labels.
+//! Adds, removes, renames, replaces and labels a host.
 
-use super::action::{Action, Form, Input, Words};
-use super::honeytokens::preview;
-use crate::{parts::Place, problem::Problem, untrusted::text};
+use super::{
+    Field, Wrong,
+    action::{Action, Input, Words, no_fields},
+};
+use crate::{
+    parts::{Place, counted},
+    untrusted::text,
+};
 use maud::html;
+use netguard_core::identity::Token;
 use netguard_proto::{
     hosts::parse_label,
     v1::{self, preview_request::Change as Request},
@@ -11,30 +17,61 @@ use netguard_proto::{
 
 pub(super) const REMOVE: Action = Action {
     place: Place::Hosts,
-    form: Form::SUBJECT,
+    fields: no_fields,
     title: |host, _| html! { "Remove the host " (host) },
     request: |input| Ok(Request::RemoveHost(v1::RemoveHostRequest { name: input.what })),
-    preview,
+    preview: Words::of_cluster,
+};
+
+pub(super) const ADD: Action = Action {
+    fields: |_, _| {
+        let endings = [("alert", "raises an alert"), ("leave", "leaves the fleet, for autoscaling")];
+        vec![
+            Field::text("uses", "Number of hosts").initially("1").required().blamed(),
+            Field::duration([("1h", "1 hour"), ("1d", "1 day"), ("30d", "30 days")]),
+            Field::choice("gone", "A host that is gone", endings).folded(),
+        ]
+    },
+    title: |_, change| html! { "Invite " (counted(change.get("uses").parse::<u32>().unwrap_or(1), "host")) },
+    request: |Input { change, seconds: ttl_seconds, .. }| {
+        let uses = change.whole::<u32>("uses")?.filter(|uses| *uses > 0);
+        Ok(Request::CreateToken(v1::CreateTokenRequest {
+            role: Token::HOST.to_owned(),
+            name: String::new(),
+            ttl_seconds,
+            uses: uses.ok_or_else(|| Wrong::at("uses", "write a whole number from 1 on"))?,
+            ephemeral: change.get("gone") == "leave",
+        }))
+    },
+    preview: |_| {
+        Words::effect("You get a command and a token. Each host then appears under its host name.").ready()
+    },
+    ..REMOVE
 };
 
 pub(super) const RENAME: Action = Action {
-    title: |host, change| html! { "Rename " (host) " to " (text(&change.host)) },
+    fields: |_, _| vec![Field::text("to", "New name").required().blamed()],
+    title: |host, change| html! { "Rename " (host) @if let Some(to) = change.given("to") { " to " (text(&to)) } },
     request: |Input { what: name, change, .. }| {
-        Ok(Request::RenameHost(v1::RenameHostRequest { name, to: change.host.trim().to_owned() }))
+        Ok(Request::RenameHost(v1::RenameHostRequest { name, to: change.name("to")? }))
     },
     ..REMOVE
 };
 
 pub(super) const LABEL: Action = Action {
+    fields: |_, _| {
+        vec![
+            Field::text("labels", "Labels")
+                .hint("KEY=VALUE sets one, and KEY- removes it.")
+                .required()
+                .blamed(),
+        ]
+    },
     title: |host, _| html! { "Change the labels of " (host) },
     request: |Input { what: name, change, .. }| {
-        let labels =
-            change.host.replace(',', " ").split_whitespace().map(parse_label).collect::<Result<_, _>>();
-        Ok(Request::LabelHost(v1::LabelHostRequest {
-            name,
-            labels: labels.map_err(Problem::Refused)?,
-            ..Default::default()
-        }))
+        let labels = change.list("labels").map(parse_label).collect::<Result<_, _>>();
+        let labels = labels.map_err(|why| Wrong::at("labels", why))?;
+        Ok(Request::LabelHost(v1::LabelHostRequest { name, labels, ..Default::default() }))
     },
     ..REMOVE
 };

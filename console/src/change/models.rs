@@ -1,6 +1,6 @@
 //! Changes about learned models.
 
-use super::action::{Action, Form, Words};
+use super::action::{Action, Words, no_fields};
 use crate::parts::Place;
 use maud::html;
 use netguard_proto::v1::{
@@ -9,7 +9,7 @@ use netguard_proto::v1::{
 
 pub(super) const TRAIN: Action = Action {
     place: Place::Models,
-    form: Form { needs_subject: false, ..Form::SUBJECT },
+    fields: no_fields,
     title: |_, _| html! { "Train a new version" },
     request: |_| Ok(Request::TrainModel(TrainModelRequest { seed: None })),
     preview: |_| {
@@ -19,7 +19,7 @@ pub(super) const TRAIN: Action = Action {
 
 pub(super) const ACTIVATE: Action = Action {
     place: Place::Models,
-    form: Form::SUBJECT,
+    fields: no_fields,
     title: |version, _| html! { "Activate version " (version) },
     request: |input| Ok(Request::ActivateModel(ActivateModelRequest { version: input.change.number()? })),
     preview: |_| {

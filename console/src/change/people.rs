@@ -1,6 +1,9 @@
 //! Changes about who may sign in.
 
-use super::action::{Action, Choices, Form, Input, PendingWords, Trial, Words};
+use super::{
+    Field,
+    action::{Action, Input, PendingWords, Trial, Words, no_fields},
+};
 use crate::{
     parts::{Place, counted},
     problem::Problem,
@@ -12,7 +15,7 @@ use netguard_proto::{
     v1::{EndSessionsRequest, RemovePersonRequest, SetPersonRequest, preview_request::Change as Request},
 };
 
-const ROLES: Choices = &[
+const ROLES: [(&str, &str); 3] = [
     ("admin:viewer", "viewer: sees everything"),
     ("admin:operator", "operator: also blocks and allows"),
     ("admin:owner", "owner: also changes the policy and people"),
@@ -20,27 +23,30 @@ const ROLES: Choices = &[
 
 pub(super) const ADD: Action = Action {
     place: Place::People,
-    form: Form { choices: ROLES, ..Form::SUBJECT },
-    title: |name, _| html! { "Add " (name) },
+    fields: |_, _| vec![Field::subject("Name"), Field::choice("as", "Role", ROLES)],
+    title: |name, change| {
+        html! { "Add " @if change.what.is_empty() { "a person" } @else { (name) } " as " (role(change)) }
+    },
     request: |input| {
-        let role = input.change.choice.clone();
+        let role = input.change.get("as").to_owned();
         Ok(Request::SetPerson(SetPersonRequest { add: true, link: true, role, ..unchanged(input) }))
     },
-    preview: |trial| {
-        let name = trial.change.what.trim();
-        let effect = html! { "The next page has a link with which " (text(name)) " can sign in once, within an hour." };
-        Words { name: name.to_owned(), effects: vec![effect], ..Words::default() }.ready()
+    preview: |_| {
+        Words::effect("You get a link with which they sign in once, within an hour, and choose a password.")
+            .ready()
     },
 };
 
 pub(super) const LINK: Action = Action {
     place: Place::People,
-    form: Form::SUBJECT,
+    fields: no_fields,
     title: |name, _| html! { "Send " (name) " a new sign-in link" },
     request: |input| Ok(Request::SetPerson(SetPersonRequest { link: true, ..unchanged(input) })),
     preview: |trial| {
         about_person(trial, |name, person, words| {
-            words.effects.push(html! { "The next page has a link that works once, within an hour. An earlier link stops working." });
+            words.effects.push(
+                html! { "You get a link that works once, within an hour. An earlier link stops working." },
+            );
             words.effects.push(html! { "With it, " (name) " can choose a new password." });
             if person.has_second_factor {
                 words.effects.push(html! { "The second factor stays: the link works only with a code." });
@@ -51,7 +57,7 @@ pub(super) const LINK: Action = Action {
 
 pub(super) const REMOVE_SECOND_FACTOR: Action = Action {
     place: Place::People,
-    form: Form::SUBJECT,
+    fields: no_fields,
     title: |name, _| html! { "Remove the second factor of " (name) },
     request: |input| {
         Ok(Request::SetPerson(SetPersonRequest { remove_second_factor: true, ..unchanged(input) }))
@@ -68,13 +74,13 @@ pub(super) const REMOVE_SECOND_FACTOR: Action = Action {
 
 pub(super) const SET_ROLE: Action = Action {
     place: Place::People,
-    form: Form { choices: ROLES, ..Form::SUBJECT },
-    title: |name, change| match change.choice_in_words().as_str() {
-        "" => html! { "Change what " (name) " may do" },
-        role => html! { "Make " (name) " " (text(role)) },
-    },
+    fields: |_, known| vec![Field::choice("as", "Role", ROLES).initially(&known.role).blamed()],
+    title: |name, change| html! { "Make " (name) " " (role(change)) },
     request: |input| {
-        Ok(Request::SetPerson(SetPersonRequest { role: input.change.choice.clone(), ..unchanged(input) }))
+        Ok(Request::SetPerson(SetPersonRequest {
+            role: input.change.get("as").to_owned(),
+            ..unchanged(input)
+        }))
     },
     preview: |trial| {
         about_person(trial, |name, person, words| {
@@ -86,7 +92,7 @@ pub(super) const SET_ROLE: Action = Action {
 
 pub(super) const DISABLE: Action = Action {
     place: Place::People,
-    form: Form::SUBJECT,
+    fields: no_fields,
     title: |name, _| html! { "Disable the account of " (name) },
     request: |input| Ok(Request::SetPerson(SetPersonRequest { disabled: Some(true), ..unchanged(input) })),
     preview: |trial| about_person(trial, |_, person, words| words.effects.push(signed_out(person))),
@@ -94,7 +100,7 @@ pub(super) const DISABLE: Action = Action {
 
 pub(super) const ENABLE: Action = Action {
     place: Place::People,
-    form: Form::SUBJECT,
+    fields: no_fields,
     title: |name, _| html! { "Enable the account of " (name) " again" },
     request: |input| Ok(Request::SetPerson(SetPersonRequest { disabled: Some(false), ..unchanged(input) })),
     preview: |trial| {
@@ -104,7 +110,7 @@ pub(super) const ENABLE: Action = Action {
 
 pub(super) const REMOVE: Action = Action {
     place: Place::People,
-    form: Form::SUBJECT,
+    fields: no_fields,
     title: |name, _| html! { "Remove " (name) },
     request: |input| {
         Ok(Request::RemovePerson(RemovePersonRequest { name: input.what, ..RemovePersonRequest::default() }))
@@ -119,7 +125,7 @@ pub(super) const REMOVE: Action = Action {
 
 pub(super) const SIGN_OUT: Action = Action {
     place: Place::People,
-    form: Form::SUBJECT,
+    fields: no_fields,
     title: |name, _| html! { "Sign " (name) " out everywhere" },
     request: |input| {
         Ok(Request::EndSessions(EndSessionsRequest { name: input.what, ..EndSessionsRequest::default() }))
@@ -133,6 +139,10 @@ pub(super) const SIGN_OUT: Action = Action {
         })
     },
 };
+
+fn role(change: &super::Change) -> Html {
+    text(change.get("as").trim_start_matches("admin:"))
+}
 
 /// Returns the request that leaves an account as it is.
 fn unchanged(input: Input<'_>) -> SetPersonRequest {

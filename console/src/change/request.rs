@@ -1,72 +1,120 @@
 //! The request by which a change is made. Its preview gets the same one.
 
-use super::{Act, Change, action::Input};
-use crate::{parts::Moment, problem::Problem};
-use netguard_proto::v1::{SetPersonRequest, Verb, preview_request::Change as Request};
+use super::{Act, Change, Field, Known, Wrong, action::Input};
+use crate::parts::Moment;
+use netguard_core::{
+    identity::{NAME_FORM, is_name},
+    net::Prefix,
+};
+use netguard_daemon::config::parse_duration;
+use netguard_proto::v1::{SetPersonRequest, preview_request::Change as Request};
+use std::str::FromStr;
+
+/// The longest reason that the ledger stores, in bytes.
+const MAX_REASON_BYTES: usize = 512;
 
 impl Change {
-    /// Returns the request for the cluster. Durations count from `now`.
-    ///
-    /// Errors: a duration or a number is none.
-    pub(crate) fn request(&self, now: Moment) -> Result<Request, Problem> {
-        let (what, reason) = (self.what.trim().to_owned(), self.reason.clone());
-        let seconds = self.seconds().map_err(Problem::Refused)?;
-        (self.act.action().request)(Input { change: self, what, reason, seconds, now })
+    pub(crate) fn fields(&self, known: &Known) -> Vec<Field> {
+        (self.act.action().fields)(self, known)
     }
 
-    /// Returns the change that a request makes, for the undo that the cluster offers. `None`: pages do not have it.
-    pub(crate) fn from_request(request: Request, now: Moment) -> Option<Self> {
+    /// Returns the request for the cluster. Durations count from `now`.
+    pub(crate) fn request(&self, known: &Known, now: Moment) -> Result<Request, Wrong> {
+        if let Some(empty) =
+            self.fields(known).iter().find(|it| it.is_required && self.get(it.name).is_empty())
+        {
+            return Err(Wrong::at(empty.name, "this is needed"));
+        }
+        let (what, reason) = (self.what.clone(), self.get("reason").to_owned());
+        if reason.len() > MAX_REASON_BYTES || reason.contains(char::is_control) {
+            return Err(Wrong::at("reason", format!("write one line of at most {MAX_REASON_BYTES} bytes")));
+        }
+        let seconds = self.seconds("ttl")?.unwrap_or(0);
+        (self.act.action().request)(Input { change: self, known, what, reason, seconds, now })
+    }
+
+    /// Returns the change that a request makes, for the undo that the cluster offers. `None`: no dialog has it.
+    pub(crate) fn from_request(request: Request) -> Option<Self> {
         Some(match request {
-            Request::Block(block) => {
-                let act = if block.verb() == Verb::Throttle { Act::Throttle } else { Act::Block };
-                let ttl = format!("{}s", block.ttl_seconds);
-                Self { ttl, reason: block.reason, choice: block.ports, ..Self::new(act, block.prefix) }
+            // Its subject is the log index of the change, which is not known before that is made.
+            Request::Undo(_) => Self::new(Act::Undo, ""),
+            Request::ApplyPolicy(undo) => {
+                Self::new(Act::RestorePolicy, undo.base_version.saturating_sub(1).to_string())
+                    .with("base", undo.base_version.to_string())
             }
-            Request::Unblock(request) => Self::new(Act::Unblock, request.what),
-            Request::AddAllowlist(entry) => {
-                let left = entry.expires_at.saturating_sub(now.0) / 1_000_000;
-                let ttl = if entry.expires_at == 0 { String::new() } else { format!("{left}s") };
-                Self { ttl, reason: entry.reason, ..Self::new(Act::Allow, entry.prefix) }
-            }
-            Request::RemoveAllowlist(request) => Self::new(Act::Disallow, request.prefix),
             Request::RemovePerson(request) => Self::new(Act::RemovePerson, request.name),
             Request::SetPerson(SetPersonRequest { name, role, disabled, .. }) => match disabled {
                 Some(true) => Self::new(Act::DisablePerson, name),
                 Some(false) => Self::new(Act::EnablePerson, name),
-                None => Self { choice: role, ..Self::new(Act::SetRole, name) },
+                None => Self::new(Act::SetRole, name).with("as", role),
             },
             _ => return None,
         })
     }
 
-    /// Returns the number of an alert, a silence or a rollout.
-    pub(super) fn number(&self) -> Result<u64, Problem> {
-        self.what.trim().parse().map_err(|_| Problem::Refused(format!("`{}` is not a number", self.what)))
+    /// Returns the value of a field, unless it is empty.
+    pub(super) fn given(&self, field: &str) -> Option<String> {
+        Some(self.get(field).to_owned()).filter(|value| !value.is_empty())
     }
+
+    /// Returns the words of a field, which spaces, commas or semicolons separate.
+    pub(super) fn list(&self, field: &str) -> impl Iterator<Item = &str> {
+        self.get(field).split([',', ';', ' ', '\n']).filter(|word| !word.is_empty())
+    }
+
+    pub(super) fn seconds(&self, field: &'static str) -> Result<Option<u64>, Wrong> {
+        self.given(field).map(|text| seconds_of(field, &text)).transpose()
+    }
+
+    pub(super) fn whole<N: FromStr>(&self, field: &'static str) -> Result<Option<N>, Wrong> {
+        let number = self.given(field).map(|text| text.parse());
+        number.transpose().map_err(|_| Wrong::at(field, "write a whole number"))
+    }
+
+    /// Returns the number of an alert, a silence, a rollout or a version.
+    pub(super) fn number(&self) -> Result<u64, Wrong> {
+        self.what.parse().map_err(|_| Wrong::at("what", format!("`{}` is not a number", self.what)))
+    }
+
+    /// Returns a field that is empty, an address or a network.
+    pub(super) fn prefix(&self, field: &'static str) -> Result<String, Wrong> {
+        let wrong =
+            |why| Wrong::at(field, format!("this is no IP address or network such as 192.0.2.0/24: {why}"));
+        self.given(field).map(|text| text.parse::<Prefix>()).transpose().map_err(wrong)?;
+        Ok(self.get(field).to_owned())
+    }
+
+    /// Returns a field with a new name.
+    pub(super) fn name(&self, field: &'static str) -> Result<String, Wrong> {
+        self.given(field)
+            .filter(|name| is_name(name))
+            .ok_or_else(|| Wrong::at(field, format!("a name has {NAME_FORM}")))
+    }
+}
+
+pub(super) fn seconds_of(field: &'static str, text: &str) -> Result<u64, Wrong> {
+    let wrong = |_| Wrong::at(field, format!("`{text}` is no duration such as 30m, 4h or 7d"));
+    parse_duration(text).map(|length| length.as_secs()).map_err(wrong)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const NOW: Moment = Moment(1_700_000_000_000_000);
-
     #[test]
-    fn a_change_that_the_cluster_offers_as_undo_makes_the_same_request() {
-        let changes = [
-            Change { ttl: "90s".into(), reason: "mail".into(), ..Change::new(Act::Throttle, "192.0.2.7") },
-            Change::new(Act::Unblock, "192.0.2.7"),
-            Change { ttl: "90s".into(), choice: "web".into(), ..Change::new(Act::Block, "192.0.2.7") },
-            Change { ttl: "60s".into(), ..Change::new(Act::Allow, "192.0.2.7") },
-            Change::new(Act::Disallow, "192.0.2.7"),
-            Change { choice: "admin:viewer".into(), ..Change::new(Act::SetRole, "alice") },
-            Change::new(Act::EnablePerson, "alice"),
-            Change::new(Act::RemovePerson, "alice"),
-        ];
-        for change in changes {
-            let request = change.request(NOW).unwrap();
-            assert_eq!(Change::from_request(request, NOW), Some(change));
+    fn wrong_input_names_its_field() {
+        let block = |what| Change::new(Act::Block, what);
+        for (change, field) in [
+            (block(""), "what"),
+            (block("192.0.2.300"), "what"),
+            (block("192.0.2.3").with("ttl", "soon"), "ttl"),
+            (block("192.0.2.3").with("reason", "x".repeat(513)), "reason"),
+            (Change::new(Act::Resolve, "7"), "as"),
+            (Change::new(Act::RenameHost, "web-1").with("to", "Web 2"), "to"),
+            (Change::new(Act::Silence, "").with("ttl", "1h").with("source", "a"), "source"),
+            (Change::new(Act::AddHost, "").with("uses", "many"), "uses"),
+        ] {
+            assert_eq!(change.request(&Known::default(), Moment(1)).unwrap_err().field, field, "{change:?}");
         }
-        assert!(Change::new(Act::Resolve, "x").request(NOW).is_err());
     }
 }

@@ -1,8 +1,8 @@
-//! Marks a peer of `Change::host` as expected, or removes the mark.
+//! Marks a peer of a host as expected, or removes the mark.
 
 use super::{
-    Change,
-    action::{Action, Form, Input, Words},
+    Change, Field,
+    action::{Action, Input, Words},
 };
 use crate::{parts::Place, untrusted::text};
 use maud::{Html, html};
@@ -10,7 +10,7 @@ use netguard_proto::v1::{ExpectPeerRequest, preview_request::Change as Request};
 
 pub(super) const EXPECT: Action = Action {
     place: Place::Suspects,
-    form: Form::REASON,
+    fields: |_, _| vec![Field::hidden("host"), Field::reason()],
     title: |peer, change| html! { "Expect " (peer) " on " (hosts(change)) },
     request: |input| Ok(request(input, false)),
     preview: |_| Words::effect("Its entries leave the list. An alert that has no other reason ends.").ready(),
@@ -18,20 +18,20 @@ pub(super) const EXPECT: Action = Action {
 
 pub(super) const UNEXPECT: Action = Action {
     place: Place::Suspects,
-    form: Form::SUBJECT,
+    fields: |_, _| vec![Field::hidden("host")],
     title: |peer, change| html! { "No longer expect " (peer) " on " (hosts(change)) },
     request: |input| Ok(request(input, true)),
     preview: |_| Words::effect("Its signs count again.").ready(),
 };
 
 fn hosts(change: &Change) -> Html {
-    text(if change.host.is_empty() { "all hosts" } else { &change.host })
+    text(change.given("host").as_deref().unwrap_or("all hosts"))
 }
 
 fn request(Input { what: peer, reason, change, .. }: Input<'_>, remove: bool) -> Request {
     Request::ExpectPeer(ExpectPeerRequest {
         peer,
-        host: change.host.clone(),
+        host: change.get("host").to_owned(),
         reason,
         remove,
         owner: String::new(),

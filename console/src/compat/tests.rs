@@ -142,7 +142,7 @@ async fn rules_are_the_channels_templates_the_kinds_of_alerts_and_stats_count_a_
             after: 900_000_000,
             ..v1::AlertRoute::default()
         };
-        Ok(v1::ListChannelsResponse { channels: vec![route], added: Vec::new() })
+        Ok(v1::ListChannelsResponse { channels: vec![route], ..Default::default() })
     });
     let get = async |path: &str| serde_json::from_str::<Value>(&program.get(path).await.body).unwrap();
     let rule =
@@ -252,7 +252,7 @@ async fn levels_and_metrics_are_theirs_unless_accept_names_the_earlier_answer() 
             severity: it.into(),
             ..Default::default()
         };
-        Ok(v1::ListChannelsResponse { channels: levels.map(route).to_vec(), added: Vec::new() })
+        Ok(v1::ListChannelsResponse { channels: levels.map(route).to_vec(), ..Default::default() })
     });
     for level in ["low", "high", "error"] {
         let found: Value = program.get(&format!("/alerts?severity={level}")).await.body.parse().unwrap();

@@ -47,15 +47,17 @@ pub(super) struct AlertList {
     state: Option<State>,
     /// How urgent they are.
     severity: Option<Severity>,
+    /// An address or prefix that one of their attackers overlaps.
+    source: String,
     limit: Limit,
     /// `next` of the previous page.
     next: String,
 }
 
 pub(super) async fn list(context: Context, query: AlertList) -> Result<Page<Alerts>, Failure> {
-    let AlertList { state, severity, limit, next } = query;
+    let AlertList { state, severity, source, limit, next } = query;
     let with_ended = matches!(state, Some(State::Over | State::Resolved));
-    let request = ListAlertsRequest { id: 0, with_ended, limit: ALL };
+    let request = ListAlertsRequest { id: 0, with_ended, limit: ALL, source };
     let mut found: Alerts = context.cluster().list_alerts(request).await?.into_inner().into();
     found.alerts.retain(|alert| {
         state.is_none_or(|state| state.name() == alert.state)
@@ -79,7 +81,7 @@ pub(super) async fn get(context: Context, AlertId { id }: AlertId) -> Result<Ale
     if id == 0 {
         return Err(Failure::new(StatusCode::NOT_FOUND, "there is no alert 0"));
     }
-    let request = ListAlertsRequest { id, with_ended: true, limit: 1 };
+    let request = ListAlertsRequest { id, with_ended: true, limit: 1, source: String::new() };
     Ok(context.cluster().list_alerts(request).await?.into_inner().into())
 }
 

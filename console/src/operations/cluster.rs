@@ -159,6 +159,8 @@ pub(super) async fn list_rollouts(
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct AuditList {
+    /// Words that all occur in the entry. An address or prefix finds those that overlap it.
+    search: String,
     /// The beginning: a duration before now such as `7d`, a date, or a time of ISO 8601.
     since: String,
     /// The end, written like `since`.
@@ -176,12 +178,17 @@ pub(super) struct AuditTrail {
 
 pub(super) async fn list_audit(
     context: Context,
-    AuditList { since, until, limit, next }: AuditList,
+    AuditList { search, since, until, limit, next }: AuditList,
 ) -> Result<Page<AuditTrail>, Failure> {
     let before = if next.is_empty() { Ok(0) } else { next.parse::<u64>() };
     let before = before.map_err(|_| Failure::at("next", "it is not `next` of an answer with this list"))?;
     let (since, until) = limits(&context, &since, &until)?;
-    let only = (since > 0 || until > 0).then(|| AuditFilter { since, until, ..AuditFilter::default() });
+    let only = (since > 0 || until > 0 || !search.is_empty()).then(|| AuditFilter {
+        search,
+        since,
+        until,
+        ..AuditFilter::default()
+    });
     let request =
         ListAuditRequest { before: Some(before), only, limit: limit.0, ..ListAuditRequest::default() };
     let found = context.cluster().list_audit(request).await?.into_inner();

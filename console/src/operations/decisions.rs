@@ -98,7 +98,7 @@ pub(super) struct DecisionList {
     since: String,
     /// The end of that period, written like `since`. By default now.
     until: String,
-    /// Words that all occur in the decision. An address or prefix also finds what overlaps it.
+    /// Words that all occur in the decision. An address or prefix finds those that overlap it.
     search: String,
     /// What hosts do with the traffic.
     verb: Option<Verb>,
@@ -263,13 +263,16 @@ pub(super) fn block(_: &Context, request: Block) -> Change {
 pub(super) struct Unblock {
     /// An address or prefix, within which all decisions end.
     prefix: String,
+    /// End only the decisions about exactly this prefix.
+    #[serde(default)]
+    exact: bool,
     /// Why, for the audit trail.
     #[serde(default)]
     reason: String,
 }
 
-pub(super) fn unblock(_: &Context, Unblock { prefix, reason }: Unblock) -> Change {
-    Change::Unblock(UnblockRequest { what: prefix, reason, ..UnblockRequest::default() })
+pub(super) fn unblock(_: &Context, Unblock { prefix, exact, reason }: Unblock) -> Change {
+    Change::Unblock(UnblockRequest { what: prefix, exact, reason, ..UnblockRequest::default() })
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -24,7 +24,7 @@ pub(super) struct EventList {
     since: String,
     /// Only in a list: the end, written like `since`.
     until: String,
-    /// Only in a list: a text that occurs in a value of the event.
+    /// Only in a list: a text that occurs in a value of the event. An address or prefix finds those that overlap it.
     search: String,
     /// Only in a list.
     limit: Limit,

@@ -62,6 +62,10 @@ operations! {
         "Blocks or throttles a list of addresses and prefixes."
     change POST "/decisions/end" end_decisions = bulk::end; Unblock []
         "Ends several decisions, and skips those that have ended."
+    forward POST "/decisions/prolong" prolong = Change::Prolong; Prolong []
+        "Lets decisions last longer, and changes nothing else about them."
+    forward POST "/undo" undo = Change::Undo; Undo []
+        "Restores the state before a block, an unblock or a change of the allowlist."
     read GET "/decisions/{id}" get_decision = decisions::get; Explain [for_assistant]
         "Returns a decision with its effect on each host, also if it has ended."
     change DELETE "/decisions/{id}" end_decision = decisions::end_decision; Unblock []

@@ -1,6 +1,4 @@
-//! `/ui/access`: access rules, the rate limits of websites, and lists. Each form leads to the preview of a policy.
-
-use super::policy::show_preview;
+//! `/ui/access`: access rules, the rate limits of websites, and lists.
 use crate::{
     change::{Act, Change},
     parts::{Column, Place, head, page, prose, table},
@@ -8,15 +6,11 @@ use crate::{
     session::Visitor,
     untrusted::text,
 };
-use axum::{Form, response::Response};
 use maud::{Html, html};
 use netguard_access::{Connection, Proxy};
-use netguard_client::policy::{parse, with_settings};
 use netguard_proto::v1::{
     AccessOverview, GetAccessRequest, ListOverview, RuleOverview, SiteOverview, WebsiteConnection,
 };
-use serde::Deserialize;
-use serde_norway::Value;
 
 pub(super) async fn show(visitor: Visitor) -> Result<Html, Problem> {
     let found = visitor.cluster().get_access(GetAccessRequest {}).await?.into_inner();
@@ -24,14 +18,12 @@ pub(super) async fn show(visitor: Visitor) -> Result<Html, Problem> {
         (head(&html! { "Access" }, &Html::default()))
         div #access-notes data-part { @for note in &found.notes { p.note { (prose(note)) "." } } }
         section {
-            h2 { "Rules" }
+            div.head { h2 { "Rules" } (button(&visitor, &Change::new(Act::AddRule, ""), "Add a rule")) }
             div #access-rules data-part { (rules(&visitor, &found.rules)) }
-            @if visitor.is_owner() { (rule_form()) }
         }
         section {
-            h2 { "Websites" }
+            div.head { h2 { "Websites" } (button(&visitor, &Change::new(Act::LimitSite, ""), "Limit a website")) }
             div #access-sites data-part { (sites(&visitor, &found.sites)) }
-            @if visitor.is_owner() { (site_form()) }
         }
         section { h2 { "CDN and reverse proxy" } (proxies(&visitor, &found)) }
         @if !found.lists.is_empty() { section { h2 { "Lists and countries" } (lists(&visitor, &found.lists)) } }
@@ -53,14 +45,17 @@ fn rules(visitor: &Visitor, rules: &[RuleOverview]) -> Html {
     }
     let rows = html! {
         @for it in rules {
-            @let switch = if it.mode == "enforce" { ("simulate", "Only count") } else { ("enforce", "Enforce") };
+            @let (mode, switch) = if it.mode == "enforce" { ("simulate", "Only count") } else { ("enforce", "Enforce") };
             tr {
                 th scope="row" { (text(&it.name)) }
                 td.grows { (text(&it.effect)) }
                 td { (text(&it.mode)) }
                 td.number data-label="hosts" { (it.applied) " of " (it.hosts) }
                 td.number data-label="matched" { (it.matched) }
-                td { (buttons(visitor, &it.name, &[switch, ("remove-rule", "Remove")])) }
+                td.short {
+                    (button(visitor, &Change::new(Act::SetRuleMode, &it.name).with("as", mode), switch)) " "
+                    (button(visitor, &Change::new(Act::RemoveRule, &it.name), "Remove"))
+                }
             }
         }
     };
@@ -94,7 +89,7 @@ fn sites(visitor: &Visitor, sites: &[SiteOverview]) -> Html {
                 td.number data-label="challenged" { (it.challenged) }
                 td.number data-label="solved" { (it.passes) }
                 td.number data-label="limited" { (it.limited) }
-                td { (buttons(visitor, &it.name, &[("remove-site", "Remove")])) }
+                td { (button(visitor, &Change::new(Act::RemoveSite, &it.name), "Remove")) }
             }
         }
     };
@@ -108,12 +103,7 @@ fn proxies(visitor: &Visitor, found: &AccessOverview) -> Html {
             @if fronts.is_empty() { "No CDN or load balancer is named. Behind one, NetGuard sees only its addresses." }
             @else { "All hosts believe the clients that these name: " (text(&fronts)) "." }
         }
-        @if visitor.is_owner() {
-            form.filter method="post" action="/ui/access" {
-                label { "CDNs and load balancers" input name="sources" value=(fronts) placeholder="cloudflare, 10.0.8.0/24"; }
-                button name="act" value="fronts" { "Name them …" }
-            }
-        }
+        p { (button(visitor, &Change::new(Act::SetTrusted, ""), "Name them")) }
         @if !found.websites.is_empty() { (connections(&found.websites)) }
         p {
             @if found.websites.is_empty() { "To connect nginx, " } @else { "For each nginx that is not connected yet, " }
@@ -170,84 +160,13 @@ fn lists(visitor: &Visitor, lists: &[ListOverview]) -> Html {
     table(&html! { "The policy names these." }, &COLUMNS, None, &rows)
 }
 
-fn buttons(visitor: &Visitor, name: &str, acts: &[(&str, &str)]) -> Html {
+/// Returns the button for a change, if the person may make it.
+fn button(visitor: &Visitor, change: &Change, label: &str) -> Html {
     html! {
         @if visitor.is_owner() {
-            form method="post" action="/ui/access" {
-                input type="hidden" name="name" value=(name);
-                @for (act, words) in acts { button name="act" value=(act) { (words) span.hidden { " " (text(name)) } " …" } " " }
-            }
+            a.button href=(change.preview_link()) { (label) @if !change.what.is_empty() { span.hidden { " " (text(&change.what)) } } " …" }
         }
     }
-}
-
-fn rule_form() -> Html {
-    html! {
-        form.filter method="post" action="/ui/access" {
-            label { "Name" input name="name" required placeholder="ssh-at-home"; }
-            label { "Effect" select name="act" {
-                option value="only" { "allow only" }
-                option value="deny" { "refuse" }
-                option value="challenge" { "challenge" }
-            } }
-            label { "Sources" input name="sources" required placeholder="country:DE, 192.0.2.0/24"; }
-            label { "Ports" input name="ports" placeholder="22"; }
-            label { "Websites" input name="sites" placeholder="example.org"; }
-            button { "Add the rule …" }
-        }
-    }
-}
-
-fn site_form() -> Html {
-    html! {
-        form.filter method="post" action="/ui/access" {
-            label { "Host name" input name="name" required placeholder="example.org"; }
-            label { "Requests a second" input name="rate" type="number" min="1" placeholder="only count"; }
-            button name="act" value="limit" { "Set the limit …" }
-        }
-    }
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Edit {
-    act: String,
-    name: String,
-    sources: String,
-    ports: String,
-    sites: String,
-    rate: String,
-}
-
-/// Answers `POST /ui/access`, and changes nothing.
-pub(super) async fn preview(visitor: Visitor, Form(edit): Form<Edit>) -> Result<Response, Problem> {
-    let list = |text: &str| text.split([',', ' ']).filter(|it| !it.is_empty()).collect::<Value>();
-    let (name, act) = (edit.name.trim(), edit.act.as_str());
-    let (path, value): (&[&str], Value) = match act {
-        "enforce" | "simulate" => (&["access", name, "mode"], act.into()),
-        "fronts" => (&["trusted", "fronts"], list(&edit.sources)),
-        "remove-rule" => (&["access", name], Value::Null),
-        "remove-site" => (&["sites", name], Value::Null),
-        "limit" => (
-            &["sites", name, "requests_per_second"],
-            edit.rate.parse::<u64>().map_or(Value::Null, Value::from),
-        ),
-        _ => (
-            &["access", name],
-            Value::Mapping(
-                [(act, &edit.sources), ("ports", &edit.ports), ("sites", &edit.sites)]
-                    .into_iter()
-                    .map(|(key, text)| (key.into(), list(text)))
-                    .collect(),
-            ),
-        ),
-    };
-    let (setting, current) =
-        ((path.iter().map(ToString::to_string).collect(), value), visitor.policy(0).await?);
-    let yaml = parse("the policy", &current.yaml)
-        .and_then(|policy| with_settings(policy, &[setting]))
-        .map_err(|why| Problem::Refused(why.to_string()))?;
-    show_preview(&visitor, &yaml, current.version, None).await
 }
 
 #[cfg(test)]
@@ -279,7 +198,9 @@ mod tests {
             let yaml = "access: {ssh: {ports: [22], only: ['country:DE']}}".into();
             Ok(v1::PolicyDocument { yaml, version: 3, ..Default::default() })
         });
-        fake.answer("ApplyPolicy", |_: v1::ApplyPolicyRequest| Ok(v1::WriteResponse::default()));
+        for call in ["Preview", "ListAgents"] {
+            fake.answer(call, |(): ()| Ok(()));
+        }
         fake
     }
 
@@ -288,39 +209,55 @@ mod tests {
         let fake = cluster().await;
         let browser = Browser::open(&fake).await;
         let page = browser.get("/ui/access").await.body;
-        for expected in ["set_real_ip_from 10.0.8.0/24;", "act=accept-ranges", "Add the rule"] {
+        for expected in ["set_real_ip_from 10.0.8.0/24;", "act=accept-ranges", "Add a rule"] {
             assert!(page.contains(expected), "{expected}: {page}");
         }
         assert!(!page.contains("<script>alert"), "{page}");
         fake.answer("GetSession", |_: v1::GetSessionRequest| Ok(session("admin:viewer")));
         let page = browser.get("/ui/access").await.body;
-        assert!(!page.contains("action=\"/ui/access\"") && !page.contains("accept-ranges"), "{page}");
+        assert!(!page.contains("/ui/preview"), "{page}");
     }
 
     #[tokio::test]
     async fn each_form_previews_its_change_of_the_policy() {
         let fake = cluster().await;
         let browser = Browser::open(&fake).await;
-        for (fields, path, expected) in [
-            (&[("act", "enforce"), ("name", "ssh")][..], "/access/ssh/mode", r#""enforce""#),
+        for (query, path, expected) in [
+            ("set-rule-mode&what=ssh&as=enforce", "/access/ssh/mode", r#""enforce""#),
             (
-                &[("act", "deny"), ("name", "list"), ("sources", "as:1, as:2")],
+                "add-rule&what=list&effect=deny&sources=as:1,+as:2&ports=25",
                 "/access/list/deny",
                 r#"["as:1","as:2"]"#,
             ),
-            (
-                &[("act", "limit"), ("name", "a.example"), ("rate", "20")],
-                "/sites/a.example",
-                r#"{"requests_per_second":20}"#,
-            ),
-            (&[("act", "fronts"), ("sources", "cloudflare")], "/trusted/fronts", r#"["cloudflare"]"#),
-            (&[("act", "remove-rule"), ("name", "ssh")], "/access/ssh", "null"),
+            ("limit-site&what=a.example&rate=20", "/sites/a.example", r#"{"requests_per_second":20}"#),
+            ("set-trusted&trusted.fronts=cloudflare", "/trusted/fronts", r#"["cloudflare"]"#),
+            ("remove-rule&what=ssh", "/access/ssh", "null"),
         ] {
-            browser.post("/ui/access", fields).await;
-            let request = fake.requests::<v1::ApplyPolicyRequest>("ApplyPolicy").pop().unwrap();
-            let policy: serde_json::Value = serde_norway::from_str(&request.yaml).unwrap();
-            assert_eq!(policy.pointer(path).unwrap_or_default().to_string(), expected, "{}", request.yaml);
-            assert!(request.dry_run);
+            let page = browser.get(&format!("/ui/preview?act={query}")).await;
+            assert_eq!(page.status, 200, "{}", page.text());
+            let policy: serde_json::Value = serde_norway::from_str(&fake.previewed_policy().yaml).unwrap();
+            assert_eq!(policy.pointer(path).unwrap_or_default().to_string(), expected, "{query}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_wrong_rule_is_marked_at_its_field_and_replaces_no_other() {
+        let fake = cluster().await;
+        let browser = Browser::open(&fake).await;
+        for (query, field, why) in [
+            ("what=ssh&sources=192.0.2.1&ports=22", "what", "there is a rule ssh already"),
+            ("what=Office+SSH&sources=192.0.2.1&ports=22", "what", "a name has"),
+            ("what=office&sources=192.0.2.1/99&ports=22", "sources", ""),
+            ("what=office&sources=192.0.2.1&ports=ssh2", "ports", ""),
+        ] {
+            let page = browser.get(&format!("/ui/preview?act=add-rule&{query}")).await;
+            let marked = page.problem_at(field);
+            assert!(
+                !marked.is_empty() && marked.contains(why) && !marked.contains("access."),
+                "{query}: {}",
+                page.text()
+            );
+        }
+        assert_eq!(fake.calls("Preview"), 0);
     }
 }

@@ -1,8 +1,9 @@
-//! `/ui/account`: one's own sessions, password, second factor and API tokens. What is changed here concerns nobody else, so it needs no preview.
+//! `/ui/account`: one's own sessions, password, second factor and API tokens. The forms that take the password have no preview.
 
 pub(super) mod second_factor;
 
 use crate::{
+    change::{Act, Change},
     parts::{Place, Tone, badge, head, page, prose},
     problem::Problem,
     session::Visitor,
@@ -14,26 +15,12 @@ use axum::{
 };
 use http::StatusCode;
 use maud::{Html, html};
-use netguard_daemon::config::parse_duration;
 use netguard_proto::{
     json::{ApiToken, Session},
-    v1::{
-        CreateApiTokenRequest, EndSessionsRequest, ListApiTokensRequest, RevokeApiTokenRequest,
-        SetPasswordRequest,
-    },
+    v1::{ListApiTokensRequest, SetPasswordRequest},
 };
 use serde::Deserialize;
 use tonic::{Code, Status};
-
-/// The roles of API tokens, and for how long they are valid.
-const ROLES: [(&str, &str); 4] = [
-    ("admin:viewer", "read"),
-    ("admin:operator", "also block and allow"),
-    ("admin:owner", "everything"),
-    ("taxii", "only read TAXII"),
-];
-const DURATIONS: [(&str, &str); 4] =
-    [("90d", "90 days"), ("1d", "1 day"), ("30d", "30 days"), ("365d", "a year")];
 
 pub(super) async fn show(visitor: Visitor) -> Result<Response, Problem> {
     Ok(account(&visitor, &Html::default()).await?.into_response())
@@ -59,9 +46,8 @@ async fn account(visitor: &Visitor, result: &Html) -> Result<Html, Problem> {
         }
         section #sessions data-part { h2 { "Where you are signed in" } (session_table(visitor, &person.sessions)) }
         section {
-            h2 { "API tokens" }
+            div.head { h2 { "API tokens" } a.button href=(Change::new(Act::CreateApiToken, "").preview_link()) { "Create an API token …" } }
             section #tokens data-part { (token_table(visitor, &tokens)) }
-            (token_form())
         }
     };
     // The answer to a form has an address that cannot be read again.
@@ -90,12 +76,7 @@ fn session_table(visitor: &Visitor, sessions: &[Session]) -> Html {
 }
 
 fn end_session(id: &str, label: &str) -> Html {
-    html! {
-        form.inline method="post" action="/ui/account/sessions" {
-            input type="hidden" name="session" value=(id);
-            button { (label) }
-        }
-    }
+    html! { a.button href=(Change::new(Act::EndSession, id).preview_link()) { (label) " …" } }
 }
 
 fn password_form(has_password: bool) -> Html {
@@ -129,23 +110,9 @@ fn token_table(visitor: &Visitor, tokens: &[ApiToken]) -> Html {
                             @if token.last_used_at_us > 0 { "last used " (now.since(token.last_used_at_us)) } @else { "never used" }
                         }
                     }
-                    form.inline method="post" action="/ui/account/tokens/revoke" {
-                        input type="hidden" name="name" value=(token.name);
-                        button { "Revoke" span.hidden { " " (text(&token.name)) } }
-                    }
+                    a.button href=(Change::new(Act::RevokeApiToken, &token.name).preview_link()) { "Revoke" span.hidden { " " (text(&token.name)) } " …" }
                 }
             }
-        }
-    }
-}
-
-fn token_form() -> Html {
-    html! {
-        form.filter method="post" action="/ui/account/tokens" {
-            label { "Name" input name="name" required maxlength="63" autocomplete="off"; }
-            label { "It may" select name="role" { @for (value, words) in ROLES { option value=(value) { (words) } } } }
-            label { "For" select name="ttl" { @for (value, words) in DURATIONS { option value=(value) { (words) } } } }
-            button { "Create an API token" }
         }
     }
 }
@@ -193,80 +160,6 @@ async fn refused_with_password(visitor: &Visitor, status: Status) -> Result<Resp
     let wrong = || Problem::Refused("the current password is not right".to_owned());
     let problem = if status.code() == Code::Unauthenticated { wrong() } else { status.into() };
     refused(visitor, problem).await
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(super) struct SessionForm {
-    /// Empty: all of them.
-    session: String,
-}
-
-/// Answers `POST /ui/account/sessions`.
-pub(super) async fn end_sessions(
-    visitor: Visitor,
-    Form(SessionForm { session }): Form<SessionForm>,
-) -> Result<Response, Problem> {
-    let request =
-        EndSessionsRequest { name: String::new(), session, request_id: rand::random::<[u8; 16]>().to_vec() };
-    match visitor.cluster().end_sessions(request).await {
-        // If this session has ended too, the next page is that for signing in.
-        Ok(_) => Ok(account(&visitor, &done("That browser is signed out.")).await?.into_response()),
-        Err(status) => refused(&visitor, status.into()).await,
-    }
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(super) struct TokenForm {
-    name: String,
-    role: String,
-    ttl: String,
-}
-
-/// Answers `POST /ui/account/tokens`.
-pub(super) async fn create_token(
-    visitor: Visitor,
-    Form(TokenForm { name, role, ttl }): Form<TokenForm>,
-) -> Result<Response, Problem> {
-    let ttl_seconds = parse_duration(&ttl).map_err(Problem::Refused)?.as_secs();
-    let request = CreateApiTokenRequest { name, person: String::new(), role, ttl_seconds };
-    match visitor.cluster().create_api_token(request).await {
-        Ok(created) => {
-            let token = created.into_inner().token;
-            let result = html! {
-                div.done role="status" {
-                    p { "Copy this token now. It is not shown again." }
-                    p { code { (token) } }
-                    p { "Programs send it as " code { "Authorization: Bearer …" } "." }
-                }
-            };
-            Ok(account(&visitor, &result).await?.into_response())
-        }
-        Err(status) => refused(&visitor, status.into()).await,
-    }
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(super) struct RevokeForm {
-    name: String,
-}
-
-/// Answers `POST /ui/account/tokens/revoke`.
-pub(super) async fn revoke_token(
-    visitor: Visitor,
-    Form(RevokeForm { name }): Form<RevokeForm>,
-) -> Result<Response, Problem> {
-    let request = RevokeApiTokenRequest {
-        name,
-        person: String::new(),
-        request_id: rand::random::<[u8; 16]>().to_vec(),
-    };
-    match visitor.cluster().revoke_api_token(request).await {
-        Ok(_) => Ok(account(&visitor, &done("The token is revoked.")).await?.into_response()),
-        Err(status) => refused(&visitor, status.into()).await,
-    }
 }
 
 impl Visitor {

@@ -1,10 +1,8 @@
 //! `/ui/alerts`: what waits for a person, who took it, and who is notified. A cluster has few alerts, so the page filters them itself.
 
-mod adding;
 mod notifying;
 mod one;
 
-pub(super) use adding::{add_channel, show_form};
 pub(super) use notifying::test_channel;
 
 use crate::{
@@ -21,7 +19,7 @@ use crate::{
 use axum::response::{IntoResponse as _, Response};
 use maud::{Html, html};
 use netguard_core::{alert, event::Severity, kind::kind_title};
-use netguard_proto::{json::Alert, v1::ListAlertsRequest};
+use netguard_proto::{json::Alert, search::Words, v1::ListAlertsRequest};
 use std::collections::BTreeSet;
 
 /// Alerts that are read, which are the most that a cluster has, and those on a page.
@@ -58,7 +56,9 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
         return Ok(one::show(&visitor, id).await?.into_response());
     }
     let with_ended = matches!(view.get("state"), "ended" | "all");
-    let all = visitor.alerts(ListAlertsRequest { id: 0, with_ended, limit: MAX_ALERTS }).await?;
+    // The cluster also knows the attackers that an alert does not name.
+    let source = Words::new(view.get("q")).prefixes.first().map(ToString::to_string).unwrap_or_default();
+    let all = visitor.alerts(ListAlertsRequest { id: 0, with_ended, limit: MAX_ALERTS, source }).await?;
     let is_cut = all.count as usize > all.alerts.len();
     let found = select(&all.alerts, &view);
     let batch =
@@ -106,7 +106,7 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
 /// Returns the alerts that the filters select, in the chosen order.
 fn select(alerts: &[Alert], view: &View) -> Vec<Alert> {
     let severity = |alert: &Alert| alert.severity.parse::<Severity>().ok();
-    let (lowest, words) = (view.get("severity").parse::<Severity>().ok(), view.get("q").to_lowercase());
+    let (lowest, words) = (view.get("severity").parse::<Severity>().ok(), Words::new(view.get("q")).others);
     let matches = |alert: &&Alert| {
         let has_state = match view.get("state") {
             // A person who searches also looks for what needs nobody.
@@ -131,7 +131,7 @@ fn select(alerts: &[Alert], view: &View) -> Vec<Alert> {
             && severity(alert) >= lowest
             && ["", alert.kind.as_str()].contains(&view.get("kind"))
             && (view.get("host").is_empty() || concerns(alert, view.get("host")))
-            && words.split_whitespace().all(|word| all.contains(word))
+            && words.iter().all(|word| all.contains(word))
     };
     let mut found: Vec<Alert> = alerts.iter().filter(matches).cloned().collect();
     let (column, is_ascending) = view.order();
@@ -214,8 +214,9 @@ fn row(alert: &Alert, now: Moment) -> Html {
             }
             td.short.wide { (place(alert)) }
             td {
-                (state_badges(alert))
-                @if let Some(person) = person.as_ref().filter(|_| alert.state != "open") { " " small { "by " (actor(person)) } }
+                (state_badges(alert, &html! {
+                    @if let Some(person) = person.as_ref().filter(|_| alert.state != "open") { " " small { "by " (actor(person)) } }
+                }))
             }
             td { (now.since(alert.last_at_us)) }
         }
@@ -226,14 +227,15 @@ fn severity_badge(alert: &Alert) -> Html {
     badge(Tone::of_severity(&alert.severity), &alert.severity)
 }
 
-fn state_badges(alert: &Alert) -> Html {
+/// Returns the state, who has brought it about, and after that whether a silence hides the alert.
+fn state_badges(alert: &Alert, handling: &Html) -> Html {
     let tone = match state_name(alert) {
         "open" => Tone::Warning,
         "acknowledged" => Tone::Info,
         "resolved" => Tone::Good,
         _ => Tone::Neutral,
     };
-    html! { (badge(tone, state_name(alert))) @if alert.silenced_by.is_some() { " " (badge(Tone::Neutral, "silenced")) } }
+    html! { (badge(tone, state_name(alert))) (handling) @if alert.silenced_by.is_some() { " " (badge(Tone::Neutral, "silenced")) } }
 }
 
 /// Returns the host or group that an alert concerns, or an empty text for the cluster.

@@ -2,7 +2,7 @@
 
 use crate::{
     change::{Act, Change},
-    parts::{Column, Place, actor, explain_link, link, page, table},
+    parts::{Column, Place, actor, explain_link, head, link, page, table},
     problem::Problem,
     session::Visitor,
     untrusted::text,
@@ -30,8 +30,9 @@ pub(super) async fn show(
     let (entries, next) = visitor.allowlist(ListAllowlistRequest { limit: PAGE, page: start }).await?;
     let (computed, added): (Vec<_>, Vec<_>) = entries.iter().partition(|entry| entry.never_block);
     let main = html! {
-        h1 { "Allowlist" }
-        @if visitor.may_operate() { (add()) }
+        (head(&html! { "Allowlist" }, &html! {
+            @if visitor.may_operate() { a.button.primary href=(Change::new(Act::Allow, "").preview_link()) { "Add an address …" } }
+        }))
         section #allowlist data-part {
             h2 { "Added by people" }
             @if added.is_empty() { p.empty { "None on this page." } } @else { (by_people(&visitor, &added)) }
@@ -44,21 +45,6 @@ pub(super) async fn show(
         }
     };
     Ok(page(&visitor, Place::Allowlist, "Allowlist", "allowlist", &main))
-}
-
-fn add() -> Html {
-    html! {
-        form.filter action="/ui/preview" {
-            input type="hidden" name="act" value=(Act::Allow.name());
-            label { "Address, prefix or DNS name" input name="what" required maxlength="253" spellcheck="false" autocomplete="off"; }
-            label { "For"
-                select name="ttl" {
-                    @for (value, words) in Change::new(Act::Allow, "").durations() { option value=(value) { (words) } }
-                }
-            }
-            button { "Never block it …" }
-        }
-    }
 }
 
 fn by_people(visitor: &Visitor, entries: &[&AllowlistEntry]) -> Html {

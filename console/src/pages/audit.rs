@@ -2,17 +2,14 @@
 
 use crate::{
     parts::{
-        Batch, Column, Field, Listing, Moment, Place, Range, Row, Tone, View, action, actor, badge, checkbox,
-        count, explain_link, export_link, filters, head, list_page, page_links, prose, range_links,
-        selectable, table,
+        Batch, Column, Field, Listing, Moment, Place, Range, Row, Tone, View, activity, badge, checkbox,
+        count, export_link, filters, head, list_page, page_links, prose, range_links, selectable, table,
     },
     problem::Problem,
     session::Visitor,
-    untrusted::text,
 };
 use axum::response::Response;
 use maud::{Html, html};
-use netguard_core::{net::Prefix, subject::Service};
 use netguard_proto::{
     json::{AuditEntry, audit_rows},
     v1::{AuditFilter, ListAuditRequest},
@@ -27,13 +24,8 @@ const FILTERS: [Field<'static>; 4] = [
     Field::Text("action", "Action, such as block"),
     Field::Choice("by", "Done by", &[("", "people"), ("all", "people and programs")]),
 ];
-const COLUMNS: [Column; 5] = [
-    Column::SELECT,
-    Column::new("When", "-time", ""),
-    Column::new("Who", "", ""),
-    Column::new("What", "", "grows"),
-    Column::new("Result", "", ""),
-];
+const COLUMNS: [Column; 3] =
+    [Column::SELECT, Column::new("When", "-time", ""), Column::new("Who did what", "", "grows")];
 
 pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response, Problem> {
     let view = match listing.view.get("before") {
@@ -120,40 +112,29 @@ fn row(entry: &AuditEntry, now: Moment) -> Html {
         tr {
             (checkbox(entry, &format!("entry {}", entry.number)))
             td { (now.clock(entry.at_us)) }
-            th scope="row" { (actor(&entry.actor)) }
-            td.grows { (action(entry)) (subject(&entry.subject)) }
-            td.quiet {
-                @match entry.outcome.strip_prefix("refused: ") {
-                    Some(why) => { (badge(Tone::Bad, "refused")) " " (prose(why)) }
-                    None => { (text(&entry.outcome)) }
-                }
+            td.grows.activity {
+                (activity(&entry.words()))
+                @if let Some(why) = entry.outcome.strip_prefix("refused: ") { " " (badge(Tone::Bad, "refused")) small { (prose(why)) } }
+                @else if entry.outcome == "unchanged" { " " (badge(Tone::Neutral, "unchanged")) }
+                // Only an import has counts in its outcome that its sentence lacks.
+                @else if entry.action == "import" { small { (prose(&entry.outcome)) } }
             }
-        }
-    }
-}
-
-/// Returns what an entry is about. If that is a source or a service, it leads to its explanation.
-fn subject(subject: &str) -> Html {
-    let is_explained = |word: &&str| word.parse::<Prefix>().is_ok() || word.parse::<Service>().is_ok();
-    html! {
-        @match subject.split_whitespace().find(is_explained) {
-            Some(word) => a href=(explain_link(word)) { (text(subject)) },
-            None => (text(subject)),
         }
     }
 }
 
 impl Row for AuditEntry {
     const LIST: &'static str = "audit";
-    const COLUMNS: &'static [&'static str] = &["number", "time", "actor", "action", "subject", "outcome"];
+    const COLUMNS: &'static [&'static str] =
+        &["number", "time", "actor", "action", "subject", "outcome", "target", "reason", "sentence"];
 
     fn key(&self) -> String {
         self.number.to_string()
     }
 
     fn cells(&self) -> Vec<String> {
-        let Self { at, actor, action, subject, outcome, .. } = self.clone();
-        vec![self.key(), at.unwrap_or_default(), actor, action, subject, outcome]
+        let Self { at, actor, action, subject, outcome, target, reason, sentence, .. } = self.clone();
+        vec![self.key(), at.unwrap_or_default(), actor, action, subject, outcome, target, reason, sentence]
     }
 }
 

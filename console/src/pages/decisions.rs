@@ -53,7 +53,7 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     let controls = html! {
         (range_links(view, range, Some("Now")))
         (export_link(view))
-        @if visitor.may_operate() { (block_form()) }
+        @if visitor.may_operate() { a.button.primary href=(Change::new(Act::Block, "").preview_link()) { "Block …" } }
     };
     let top = html! { (head(&html! { "Attackers" }, &controls)) (form(view)) };
     let list = list(visitor, view, range).await;
@@ -183,25 +183,6 @@ fn form(view: &View) -> Html {
         Field::Linked("service", "Service"),
     ];
     filters(view, &fields)
-}
-
-/// Returns the button that opens the form for a block.
-fn block_form() -> Html {
-    html! {
-        details.popup {
-            summary { "Block …" }
-            form.fields action="/ui/preview" {
-                input type="hidden" name="act" value=(Act::Block.name());
-                label for="block" { "Address or prefix" }
-                input #block name="what" required maxlength="64" spellcheck="false" autocomplete="off";
-                label for="ttl" { "For how long" }
-                select #ttl name="ttl" {
-                    @for (value, words) in Change::new(Act::Block, "").durations() { option value=(value) { (words) } }
-                }
-                button { "Show what it would do" }
-            }
-        }
-    }
 }
 
 #[cfg(test)]

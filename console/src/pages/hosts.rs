@@ -108,6 +108,7 @@ impl<'a> Host<'a> {
             _ if self.is_suspected => (Tone::Bad, "may be compromised"),
             None if self.agents.iter().all(|agent| agent.revoked) => (Tone::Neutral, "revoked"),
             None if self.agents.iter().any(|agent| agent.revoked) => (Tone::Warning, "partly revoked"),
+            None if self.services().unprotected > 0 => (Tone::Warning, "unprotected service"),
             None => (Tone::Good, "reporting"),
             Some(Gap::Silent) => (Tone::Bad, "silent"),
             Some(Gap::Quarantined) => (Tone::Bad, "ignored"),
@@ -253,7 +254,7 @@ fn numbers(hosts: &HostPage, status: &Status, report: Option<&Report>, range: &R
         tile(
             "Need attention",
             count(hosts.attention.into()),
-            "suspect, silent, impaired or not effective",
+            "suspect, silent, impaired or unprotected",
             &[("state", "attention")],
         ),
         services_tile(hosts.services.unwrap_or_default()),

@@ -8,8 +8,8 @@ mod situation;
 
 use crate::{
     parts::{
-        DECISIONS, Moment, Place, Range, Ranks, Shown, View, action, actor, head, latest_attacks,
-        location_credit, page, range_links,
+        DECISIONS, Moment, Place, Range, Ranks, Shown, View, activity, head, latest_attacks, location_credit,
+        page, range_links,
     },
     problem::Problem,
     queries::{first_hosts, newest_attackers},
@@ -155,8 +155,7 @@ fn last_changes(changes: &[AuditEntry], now: Moment) -> Html {
                 ul.lines {
                     @for entry in changes {
                         li {
-                            span.quiet { (now.minute(entry.at_us)) } " " (actor(&entry.actor)) ": " (action(entry)) (text(&entry.subject)) " "
-                            span.quiet { (text(&entry.outcome)) }
+                            span.quiet { (now.minute(entry.at_us)) } " " (activity(&entry.words()))
                         }
                     }
                 }

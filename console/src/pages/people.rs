@@ -25,32 +25,13 @@ pub(super) async fn show(visitor: Visitor) -> Result<Html, Problem> {
     let caption = html! { "Local accounts with a second factor: " (protected) " of " (local) };
     let rows = html! { @for person in &people { (row(&visitor, person)) } };
     let main = html! {
-        (head(&html! { "People (" (people.len()) ")" }, &html! { a.button href="/ui/account" { "Your account" } }))
+        (head(&html! { "People (" (people.len()) ")" }, &html! {
+            a.button href="/ui/account" { "Your account" }
+            @if visitor.is_owner() { a.button.primary href=(Change::new(Act::AddPerson, "").preview_link()) { "Add a person …" } }
+        }))
         section #people data-part { h2 { "Who may sign in" } (table(&caption, &columns, None, &rows)) }
-        @if visitor.is_owner() {
-            section {
-                h2 { "Add a person" }
-                p.hint { "You get a link with which the person signs in once and chooses a password." }
-                (add())
-            }
-        }
     };
     Ok(page(&visitor, Place::People, "People", "people", &main))
-}
-
-fn add() -> Html {
-    html! {
-        form.filter action="/ui/preview" {
-            input type="hidden" name="act" value=(Act::AddPerson.name());
-            label { "Name" input name="what" required maxlength="63" autocapitalize="none" spellcheck="false" autocomplete="off"; }
-            label { "Role"
-                select name="as" {
-                    @for (value, words) in Change::new(Act::AddPerson, "").choices() { option value=(value) { (words) } }
-                }
-            }
-            button.primary { "Add a person …" }
-        }
-    }
 }
 
 fn row(visitor: &Visitor, person: &Person) -> Html {
@@ -94,11 +75,15 @@ fn changes(person: &Person, own_name: &str) -> Html {
     // People turn their own off on the page Account, with a code.
     let factor = (person.has_second_factor && person.name != own_name)
         .then_some((Act::RemoveSecondFactor, "Remove second factor"));
+    // Nobody can lower, disable or remove their own account, so that an owner remains.
+    let is_possible = |(act, _): &(Act, &str)| {
+        person.name != own_name || matches!(act, Act::LinkPerson | Act::SignOutPerson)
+    };
     html! {
         details.menu {
             summary { "Change" span.hidden { " " (text(&person.name)) } }
             div {
-                @for (act, word) in acts.into_iter().chain(factor) { a href=(Change::new(act, &person.name).preview_link()) { (word) " …" } }
+                @for (act, word) in acts.into_iter().filter(is_possible).chain(factor) { a href=(Change::new(act, &person.name).preview_link()) { (word) " …" } }
             }
         }
     }

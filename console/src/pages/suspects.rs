@@ -57,7 +57,7 @@ fn signs(visitor: &Visitor, suspect: &Suspect) -> Html {
             h2 { (text(&suspect.host)) @if suspect.may_be_compromised { " " strong.bad { "may be compromised" } } @else { " has activity to review" } }
             (table(&html! { (text(&suspect.host)) " has " (suspect.points) " points." }, &COLUMNS, None, &rows))
             @if visitor.may_operate() && suspect.signs.iter().any(|sign| sign.first_day && !sign.alerts) {
-                @let change = Change { host: suspect.host.clone(), ..Change::new(Act::Expect, "first-day") };
+                @let change = Change::new(Act::Expect, "first-day").with("host", &suspect.host);
                 p { a.button href=(change.preview_link()) { "Confirm its first day …" } }
             }
         }
@@ -97,7 +97,7 @@ fn expected(visitor: &Visitor, peers: &[ExpectedPeer]) -> Html {
 }
 
 fn button(visitor: &Visitor, act: Act, host: &str, peer: &str) -> Html {
-    let change = Change { host: host.to_owned(), ..Change::new(act, peer) };
+    let change = Change::new(act, peer).with("host", host);
     html! {
         @if visitor.may_operate() {
             a.button href=(change.preview_link()) { @if act == Act::Expect { "Expected …" } @else { "Remove …" } }

@@ -224,7 +224,7 @@ pub(crate) fn attack(decision: &Decision) -> Html {
     let class = Category::of_kinds(&decision.kinds).name();
     html! {
         span.key.(class) {} (text(&attack_title(decision)))
-        @if !first.is_empty() { span.quiet { ": " (text(first)) } }
+        @if !first.is_empty() { span.quiet { span.colon { ": " } (text(first)) } }
     }
 }
 
@@ -257,7 +257,7 @@ pub(crate) fn latest_attacks(
     let attacks = decisions.iter().map(|decision| {
         let row = html! {
             th scope="row" { a href=(explain_link(&decision.id)) { (text(&decision.target_text())) } " " (location(decision.location.as_ref())) }
-            td { (state_badge(decision)) }
+            td { (state_badge(decision, now)) }
             td.grows { (attack(decision)) }
             td.wide.short { (attacked_hosts(decision)) }
             td.wide { (decision_end(decision, now)) }

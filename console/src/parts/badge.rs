@@ -53,7 +53,20 @@ pub(crate) fn state(decision: &Decision) -> &'static str {
     }
 }
 
-pub(crate) fn state_badge(decision: &Decision) -> Html {
+pub(crate) fn has_ended(decision: &Decision, now: Moment) -> bool {
+    decision.lifted_at_us > 0 || (1..=now.0).contains(&decision.expires_at_us)
+}
+
+/// Returns the state of a decision at this time.
+pub(crate) fn state_badge(decision: &Decision, now: Moment) -> Html {
+    if has_ended(decision, now) {
+        return badge(Tone::Neutral, &format!("was {}", state(decision)));
+    }
+    active_badge(decision)
+}
+
+/// Returns the state of a decision that the cluster calls active.
+pub(crate) fn active_badge(decision: &Decision) -> Html {
     let tone = match (decision.simulated, decision.verb) {
         (true, _) => Tone::Neutral,
         (_, "block") => Tone::Bad,
@@ -67,7 +80,7 @@ pub(crate) fn state_badge(decision: &Decision) -> Html {
 pub(crate) fn decision_end(decision: &Decision, now: Moment) -> Html {
     let is_lifted = decision.lifted_at_us > 0;
     html! {
-        span.ended[is_lifted || (1..=now.0).contains(&decision.expires_at_us)] {
+        span.ended[has_ended(decision, now)] {
             @if is_lifted { "lifted" } @else { (now.until(decision.expires_at_us)) }
         }
     }

@@ -51,7 +51,7 @@ fn row(decision: &Decision, enforcement: &Enforcement, now: Moment) -> Html {
     html! {
         tr {
             th scope="row" { a href=(explain_link(&decision.id)) { (text(&decision.target_text())) } }
-            td { (state_badge(decision)) }
+            td { (state_badge(decision, now)) }
             td.grows {
                 (attack(decision))
                 @if decision.claims.len() > 1 { " (and " (decision.claims.len() - 1) " more)" }

@@ -97,6 +97,25 @@ const MENU: [Entry; 7] = [
     },
 ];
 
+impl Place {
+    fn tabs() -> impl Iterator<Item = &'static Tab> {
+        MENU.iter().flat_map(|entry| entry.tabs)
+    }
+
+    /// Returns the tab with this address.
+    pub(crate) fn at(path: &str) -> Self {
+        Self::tabs().find(|(_, address, _)| *address == path).map_or(Self::Other, |(place, ..)| *place)
+    }
+
+    pub(crate) fn address(self) -> &'static str {
+        Self::tabs().find(|(place, ..)| *place == self).map_or("/ui/", |(_, address, _)| address)
+    }
+
+    pub(super) fn name(self) -> &'static str {
+        Self::tabs().find(|(place, ..)| *place == self).map_or("Overview", |(.., name)| name)
+    }
+}
+
 impl Entry {
     fn has(&self, place: Place) -> bool {
         self.tabs.iter().any(|(own, ..)| *own == place)

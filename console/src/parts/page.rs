@@ -46,11 +46,14 @@ pub(crate) fn head(title: &Html, controls: &Html) -> Html {
     html! { div.head { h1 { (title) } div.controls { (controls) } } }
 }
 
-/// Returns a sentence of the cluster, in which commands and settings are between backticks.
+/// Returns a sentence of the cluster, in which commands and settings are between backticks. A command leads to the page with its buttons.
 pub(crate) fn prose(words: &str) -> Html {
     html! {
         @for (number, piece) in words.split('`').enumerate() {
-            @if number % 2 == 1 { code { (sentence(piece)) } } @else if !piece.is_empty() { (sentence(piece)) }
+            @if number % 2 == 1 {
+                code { (sentence(piece)) }
+                @if let Some(place) = super::remedies::place_of(piece) { " (or here, under " a href=(place.address()) { (place.name()) } ")" }
+            } @else if !piece.is_empty() { (sentence(piece)) }
         }
     }
 }

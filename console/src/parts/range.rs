@@ -40,7 +40,7 @@ impl Range {
             ("", "", name) => Self::last(name).map(Some),
             (from, to, _) => {
                 let (since, until) = (time(from)?, if to.is_empty() { now.0 } else { time(to)? });
-                let wrong = || Problem::Refused("`from` has to be before `to`".to_owned());
+                let wrong = || Problem::Refused("the period has to begin before it ends".to_owned());
                 (since < until).then_some(Some(Self::Between { since, until })).ok_or_else(wrong)
             }
         }

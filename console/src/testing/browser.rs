@@ -43,6 +43,35 @@ impl Answer {
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
+    /// Returns what a dialog says about the value of a field, as HTML.
+    pub(crate) fn problem_at(&self, field: &str) -> &str {
+        let (_, rest) = self.body.split_once(&format!("data-follows=\"field-{field}-problem\">")).unwrap();
+        rest.split_once("</p>").unwrap().0
+    }
+
+    /// Returns the fields of a dialog's form with their values, as a browser sends them.
+    fn form(&self) -> Vec<(String, String)> {
+        let (_, form) = self
+            .body
+            .split_once("<form class=\"change\"")
+            .unwrap_or_else(|| panic!("no dialog: {}", self.text()));
+        let between =
+            |text: &str, start: &str, end: &str| Some(unescape(text.split_once(start)?.1.split_once(end)?.0));
+        let value = |rest: &str| {
+            let (tag, content) = rest.split_once('>').unwrap();
+            let chosen = content.split_once("</select>").filter(|_| content.starts_with("<option"));
+            match chosen.and_then(|(options, _)| options.split_once("\" selected")) {
+                Some((before, _)) => unescape(before.rsplit('"').next().unwrap()),
+                None if tag.contains(" rows=") => between(content, "\n", "</textarea>").unwrap(),
+                None => between(tag, " value=\"", "\"").unwrap_or_default(),
+            }
+        };
+        form.split(" name=\"")
+            .skip(1)
+            .map(|rest| (rest.split('"').next().unwrap().to_owned(), value(rest)))
+            .collect()
+    }
+
     /// Returns the value of a hidden field.
     pub(crate) fn hidden_field(&self, name: &str) -> String {
         let marker = format!("name=\"{name}\" value=\"");
@@ -106,6 +135,15 @@ impl Browser {
     pub(crate) async fn post(&self, path: &str, fields: &[(&str, &str)]) -> Answer {
         let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish();
         self.send("POST", path, body).await
+    }
+
+    /// Types these values into a dialog, and presses its button.
+    pub(crate) async fn press(&self, dialog: &Answer, typed: &[(&str, &str)]) -> Answer {
+        let form = dialog.form();
+        let kept = form.iter().filter(|(name, _)| typed.iter().all(|(other, _)| other != name));
+        let fields: Vec<_> =
+            kept.map(|(name, value)| (name.as_str(), value.as_str())).chain(typed.iter().copied()).collect();
+        self.post("/ui/preview", &fields).await
     }
 
     /// Turns the browser into a program with an API token.

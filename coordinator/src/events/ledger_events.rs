@@ -67,7 +67,8 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
     let event = match command {
         Command::Detect(detection) => Event::Detection(detection.as_ref().into()),
         Command::Propose { decision } => return decisions::proposed(decision, outcome),
-        Command::AdminBlock { .. } | Command::AdminBlockAt { .. } => {
+        Command::Undo { .. } => return decisions::restored(outcome),
+        Command::AdminBlock { .. } | Command::AdminBlockAt { .. } | Command::Prolong { .. } => {
             return decisions::blocked(outcome, changes);
         }
         Command::UnblockPrefix { .. }

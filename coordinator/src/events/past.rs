@@ -7,6 +7,7 @@ use super::{hub::EventHub, watched_event::WatchedEvent};
 use crate::history::{Cursor, EmittedEvent, Place, ReadRecords};
 use crate::redaction::Redaction;
 use netguard_core::{event::Severity, time::Timestamp};
+use netguard_proto::search::Words;
 use serde_json::Value;
 use std::{collections::VecDeque, sync::Arc};
 use tokio::task::yield_now;
@@ -25,7 +26,7 @@ pub(crate) struct EventFilter {
     pub(crate) redaction: Redaction,
     /// The event types. None stand for all.
     pub(crate) types: Vec<String>,
-    /// A text that occurs in a value, in lower case. Empty: all events match.
+    /// A text that occurs in a value, in lower case. The addresses in it are found by containment. Empty: all events match.
     pub(crate) text: String,
     pub(crate) since: Option<Timestamp>,
     /// The first moment after the period. Later records are searched too, since an event can be recorded long after it happened.
@@ -81,6 +82,10 @@ impl EventFilter {
 
 /// Returns whether a text occurs in a value of an event. Numbers have to be equal to it.
 fn has_text(json: &str, text: &str) -> bool {
+    let words = Words::new(text);
+    if !words.prefixes.is_empty() {
+        return words.are_addresses_in(json) && words.others.iter().all(|word| has_text(json, word));
+    }
     // JSON escapes these, and nothing else that occurs in our events.
     let is_escaped = |character: char| matches!(character, '"' | '\\') || character.is_control();
     if !text.contains(is_escaped) && !json.to_lowercase().contains(text) {

@@ -2,6 +2,7 @@
 
 use super::{
     Service,
+    alert_sources::Attacks,
     decisions::page_size,
     error::ServiceError,
     text::{format_duration, format_time, given, parse_prefix},
@@ -32,10 +33,11 @@ impl Service {
         caller: &Caller,
         request: v1::ListAlertsRequest,
     ) -> Result<v1::ListAlertsResponse, ServiceError> {
-        let v1::ListAlertsRequest { id, with_ended, limit } = request;
+        let v1::ListAlertsRequest { id, with_ended, limit, source } = request;
+        let attacks = self.attacks_of(&source).await?;
         let (ledger, now) = (self.ledger(), wall_clock::now());
         let mut found = match id {
-            0 => list(&ledger, with_ended, limit, now),
+            0 => list(&ledger, with_ended, attacks.as_ref(), limit, now),
             id => {
                 v1::ListAlertsResponse { alerts: vec![with_messages(&ledger, AlertId(id), now)?], count: 1 }
             }
@@ -96,19 +98,22 @@ impl Service {
             host: given(host).map(|host| single_host::resolve(&self.ledger(), host)),
         };
         let reason = convert::text("reason", reason)?;
-        let (selected, warnings) = (matches.to_string(), unknown_names(&self.ledger(), &matches));
+        let (selected, notes) = (matches.to_string(), unknown_names(&self.ledger(), &matches));
         let command = Command::Alert(AlertCommand::Silence { matches, for_seconds, reason });
         let until = wall_clock::now().saturating_add(Duration::from_secs(for_seconds));
         let describe = |outcome: &Outcome| match outcome {
             Outcome::Created(id) => {
                 format!(
-                    "silence {id} ({selected}) until {}: alerts are recorded, not sent{warnings}",
+                    "silence {id} ({selected}) until {}: alerts are recorded, not sent",
                     format_time(until)
                 )
             }
             _ => "the silence exists already".to_owned(),
         };
-        self.writer("alerts.silence", by).commit_and_describe(command, describe).await
+        Ok(Written {
+            notes,
+            ..self.writer("alerts.silence", by).commit_and_describe(command, describe).await?
+        })
     }
 
     /// Returns the silences that are not over, oldest first.
@@ -147,21 +152,29 @@ pub(super) fn has_host(ledger: &Ledger, name: &str) -> bool {
 
 /// Returns a warning for each name in a silence that is probably misspelt. They are no errors, since a host may be
 /// silenced before it is enrolled, and newer agents may report other kinds.
-fn unknown_names(ledger: &Ledger, matches: &SilenceMatch) -> String {
+fn unknown_names(ledger: &Ledger, matches: &SilenceMatch) -> Vec<String> {
     let has_kind = |kind: &str| is_known_kind(kind) || ledger.alerts().iter().any(|alert| alert.kind == kind);
-    let mut warnings = String::new();
+    let mut warnings = Vec::new();
     if matches.kind.as_deref().is_some_and(|kind| !has_kind(kind)) {
-        warnings.push_str("; warning: no alert has this kind, check its spelling");
+        warnings.push("warning: no alert has this kind, check its spelling".to_owned());
     }
     if matches.host.as_deref().is_some_and(|name| !has_host(ledger, name)) {
-        warnings.push_str("; warning: no enrolled host or group has this name");
+        warnings.push("warning: no enrolled host or group has this name".to_owned());
     }
     warnings
 }
 
 /// Returns the most severe alerts, and of the same severity the newest.
-fn list(ledger: &Ledger, with_ended: bool, limit: u32, now: Timestamp) -> v1::ListAlertsResponse {
-    let is_listed = |alert: &&Alert| with_ended || alert.is_open(now);
+fn list(
+    ledger: &Ledger,
+    with_ended: bool,
+    attacks: Option<&Attacks>,
+    limit: u32,
+    now: Timestamp,
+) -> v1::ListAlertsResponse {
+    let is_listed = |alert: &&Alert| {
+        (with_ended || alert.is_open(now)) && attacks.is_none_or(|attacks| attacks.are_part_of(alert))
+    };
     let mut found: Vec<&Alert> = ledger.alerts().iter().filter(is_listed).collect();
     found.sort_by_key(|alert| Reverse((alert.is_open(now), alert.severity, alert.last_at, alert.id)));
     let count = to_u32(found.len());
@@ -242,13 +255,13 @@ mod tests {
         let ledger = ledger_with(&[("of.newer_version", Severity::Warning, None)]);
         let warnings = |kind: &str, host: &str| {
             let matches = SilenceMatch { kind: Some(kind.into()), source: None, host: Some(host.into()) };
-            unknown_names(&ledger, &matches)
+            unknown_names(&ledger, &matches).join("; ")
         };
         assert_eq!(warnings("port_scan", "coordinator-2"), "");
         assert_eq!(warnings("of.newer_version", "coordinator"), "");
         assert_eq!(
             warnings("portscan", "wbe-1"),
-            "; warning: no alert has this kind, check its spelling; warning: no enrolled host or group has this name"
+            "warning: no alert has this kind, check its spelling; warning: no enrolled host or group has this name"
         );
     }
 
@@ -261,7 +274,7 @@ mod tests {
             ("d", Severity::Warning, None),
         ]);
         let kinds = |with_ended, limit| {
-            let listed = list(&ledger, with_ended, limit, Timestamp::from_secs(3_000));
+            let listed = list(&ledger, with_ended, None, limit, Timestamp::from_secs(3_000));
             let kinds: Vec<_> = listed.alerts.iter().map(|it| format!("{} {}", it.kind, it.state)).collect();
             (kinds.join(", "), listed.count)
         };

@@ -81,11 +81,14 @@ impl Service {
         by: ChangeContext,
         request: v1::UnblockRequest,
     ) -> Result<Written, ServiceError> {
-        let v1::UnblockRequest { what, imported_for, also, reason, .. } = request;
+        let v1::UnblockRequest { what, imported_for, also, reason, exact, .. } = request;
         let target = unblock_target(&self.complete_id(&what).await?, imported_for, &also)?;
         let writer = self.writer("unblock", by);
         let reason = convert::text("reason", reason)?;
         let command = match target.clone() {
+            UnblockTarget::Sources(prefix) if exact => {
+                Command::UnblockDecisions { ids: decisions_about(&self.ledger(), prefix), reason }
+            }
             UnblockTarget::Sources(prefix) => Command::UnblockPrefix { prefix, reason },
             UnblockTarget::ImportedClaim(id, imported_for) => Command::Release { id, imported_for, reason },
             UnblockTarget::Decisions(first, others) => {
@@ -131,6 +134,40 @@ impl Service {
         Ok(written)
     }
 
+    /// Moves the end of a decision, or of all enforced ones about a source.
+    pub(crate) async fn prolong(
+        &self,
+        by: ChangeContext,
+        request: v1::ProlongRequest,
+    ) -> Result<Written, ServiceError> {
+        let v1::ProlongRequest { what, ttl_seconds, reason, .. } = request;
+        let (what, ledger) = (self.complete_id(&what).await?, self.ledger());
+        let mut ids = match what.parse::<DecisionId>() {
+            Ok(id) => vec![id],
+            Err(_) => decisions_about(&ledger, text::parse_prefix(&what)?),
+        };
+        ids.retain(|id| ledger.decision(*id).is_some_and(|decision| !decision.is_simulated()));
+        if ids.is_empty() {
+            let what = text::escape_input(&what);
+            return Err(ServiceError::not_found(format!("no enforced decision is about exactly {what}")));
+        }
+        let command = Command::Prolong { ids, ttl_seconds, reason: convert::text("reason", reason)? };
+        let describe = |outcome: &Outcome| match outcome {
+            Outcome::Decisions(decisions) => {
+                let ends = decisions.iter().map(|Decision { verb, target, expires_at, .. }| {
+                    format!(
+                        "{target} stays {} until {}",
+                        not_found::participle(*verb),
+                        text::format_time(*expires_at)
+                    )
+                });
+                ends.collect::<Vec<_>>().join("; ")
+            }
+            _ => "it lasts longer than that already".to_owned(),
+        };
+        self.writer("prolong", by).commit_and_describe(command, describe).await
+    }
+
     /// Names the hosts that keep a lifted block, since their responders are away.
     async fn describe_unreached(&self) -> Option<String> {
         // A coordinator that has failed answers late, and must not delay an unblock.
@@ -148,6 +185,12 @@ impl Service {
             "not lifted yet on {first}{others}: a host whose responder is not connected keeps the block until it connects or the block ends"
         ))
     }
+}
+
+/// Returns the decisions about exactly this source, whatever their verbs and ports.
+fn decisions_about(ledger: &Ledger, source: Prefix) -> Vec<DecisionId> {
+    let verbs = [Verb::Block, Verb::Throttle].into_iter();
+    verbs.flat_map(|verb| ledger.decisions_about(source, verb)).map(|decision| decision.id).collect()
 }
 
 /// Returns a warning for each enrolled host with an address in the prefix.

@@ -182,6 +182,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         | Command::UnblockPrefix { .. }
         | Command::UnblockDecision { .. }
         | Command::UnblockDecisions { .. }
+        | Command::Prolong { .. }
         | Command::Release { .. } => &[Topic::Decisions],
         Command::AdminBlock { .. }
         | Command::AdminBlockAt { .. }
@@ -195,6 +196,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         | Command::Allow(_)
         | Command::AllowlistRemove { .. }
         | Command::NeverBlockSet { .. } => &[Topic::Decisions, Topic::Allowlist],
+        Command::Undo { .. } => &[Topic::Decisions, Topic::Allowlist, Topic::Rollouts],
         Command::PolicyApply { .. } => &[Topic::Decisions, Topic::Policy],
         Command::TokenCreate { .. }
         | Command::TokenRevoke { .. }

@@ -11,7 +11,7 @@ use netguard_cluster::wall_clock::now;
 use netguard_core::alert::AddedChannel;
 use netguard_ledger::{Command, Outcome, RelayAction};
 use netguard_proto::v1::{self, FleetChannels, SetChannelRequest};
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 use tokio::time::timeout;
 
 /// Time in which a relay takes the lease for a first channel. It reads the channels every 5 s.
@@ -32,7 +32,16 @@ impl Service {
         });
         // A single host keeps the routes of its earlier settings.
         let routes = ledger.alert_routes().iter().filter(|_| self.may_have_relay());
-        Ok(v1::ListChannelsResponse { channels: routes.map(Into::into).collect(), added: added.collect() })
+        let tests = ledger.relay().requests().filter(|request| request.action == RelayAction::TestChannel);
+        // The latest answer about a channel replaces the earlier ones.
+        let latest: BTreeMap<_, _> =
+            tests.filter_map(|test| Some((&test.name, test.answer.as_ref()?))).collect();
+        let failed = latest.into_iter().filter(|(_, answer)| answer.has_failed);
+        Ok(v1::ListChannelsResponse {
+            channels: routes.map(Into::into).collect(),
+            added: added.collect(),
+            failed_tests: failed.map(|(name, answer)| (name.clone(), answer.text.clone())).collect(),
+        })
     }
 
     /// Returns the added channels with their credentials, for a relay.

@@ -124,7 +124,7 @@ const fn kind_of_refusal(refusal: &Refusal) -> ErrorKind {
         | Refusal::BouncerExists { .. }
         | Refusal::PersonExists { .. }
         | Refusal::ApiTokenExists { .. } => ErrorKind::AlreadyExists,
-        Refusal::PolicyVersion { .. } => ErrorKind::Changed,
+        Refusal::PolicyVersion { .. } | Refusal::ChangedMeanwhile { .. } => ErrorKind::Changed,
         Refusal::Full { .. } | Refusal::ContentTotal { .. } => ErrorKind::Exhausted,
     }
 }

@@ -80,9 +80,11 @@ impl Service {
             self.check_exists(&name)?;
         }
         self.refuse_single_host(&name)?;
+        // Coordinators also make the tokens of the agents in their own process.
+        let is_node = self.shared.pipeline.cluster_map().borrow().nodes().any(|node| node.name == name);
         for agent in ledger.agents_named(&name).filter(|agent| agent.revoked.is_none()) {
             let why = match fleet.get(agent.role, &name).filter(|live| live.connected) {
-                _ if crate::deleted_nodes::joined_as_pod(&ledger, agent) => {
+                _ if is_node && crate::deleted_nodes::joined_as_pod(&ledger, agent) => {
                     "has the name of its Kubernetes node"
                 }
                 None => "has to be connected for this",
@@ -174,7 +176,16 @@ impl Service {
         command: HostCommand,
     ) -> Result<Written, ServiceError> {
         let name = netguard_proto::convert::name("the name of a host", name.to_owned())?;
-        let done = command.describe(&name);
+        let done = match &command {
+            HostCommand::Label(labels) if labels.values().any(String::is_empty) => {
+                let words = labels.iter().map(|(key, value)| match value.as_str() {
+                    "" => format!("no label {key}"),
+                    value => format!("the label {key}={value}"),
+                });
+                format!("{name} has {}", words.collect::<Vec<_>>().join(", "))
+            }
+            command => command.describe(&name),
+        };
         let in_words = |outcome: &Outcome| {
             if *outcome == Outcome::Unchanged { format!("nothing changes: {done}") } else { done }
         };

@@ -100,13 +100,17 @@ impl Service {
         let mut events = self.shared.past.decision_events(records).await;
         // Some ends have no event of their own, such as those by a rollout that is reverted.
         let ledger = self.ledger();
-        let early = ledger.ended_decisions().filter(|ended| ended.ended_at < ended.decision.expires_at);
-        let ends: HashMap<(u128, u64), u64> = early
-            .map(|it| ((it.decision.id.0, it.decision.created_at.as_micros()), it.ended_at.as_micros()))
+        // An undo brings a decision back, so only its last end counts, and none while it is in force.
+        let ended = ledger.ended_decisions().filter(|it| ledger.decision(it.decision.id).is_none());
+        let ends: HashMap<(u128, u64), Option<u64>> = ended
+            .map(|EndedDecision { decision, ended_at, .. }| {
+                let early = (*ended_at < decision.expires_at).then(|| ended_at.as_micros());
+                ((decision.id.0, decision.created_at.as_micros()), early)
+            })
             .collect();
         let complete = decisions.into_iter().map(|mut listed| {
             let Position { id, at, .. } = listed.position;
-            listed.lifted_at = listed.lifted_at.or_else(|| ends.get(&(id, at)).copied());
+            listed.lifted_at = listed.lifted_at.or_else(|| *ends.get(&(id, at))?);
             let decision =
                 events.remove(&listed.record).and_then(|event| write_decision(&listed, event.decision));
             (listed, decision)
@@ -141,6 +145,7 @@ fn read_query(request: v1::ListDecisionsRequest) -> Result<(v1::Period, ListQuer
         after,
         with_total: request.with_total,
         by_source: request.by_source,
+        now: netguard_cluster::wall_clock::now().as_micros(),
     };
     Ok((period, query))
 }

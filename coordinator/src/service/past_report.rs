@@ -49,8 +49,9 @@ impl Service {
             let named =
                 found.as_ref().filter(|found| found.is_named).and_then(|found| found.campaigns.first());
             only.among = named.map(|campaign| campaign.sources.keys().copied().collect());
-            let query =
-                CountQuery { period, previous_since, step: step_seconds.saturating_mul(MICROS), top, only };
+            let allowed = service.ledger().allowlist().map(|entry| entry.prefix).collect();
+            let step = step_seconds.saturating_mul(MICROS);
+            let query = CountQuery { period, previous_since, step, top, only, allowed };
             if query.steps().nth(MAX_STEPS).is_some() {
                 return Err(ServiceError::invalid(format!(
                     "a report has at most {MAX_STEPS} steps: choose longer steps, or a shorter period"

@@ -72,11 +72,12 @@ impl Service {
         let v1::TestPolicyRequest { yaml, since_seconds, recording } = request;
         let (policy, pipeline) = (self.ledger().complete_policy(parse_policy(&yaml)?), &self.shared.pipeline);
         let notes = self.preview_access(policy.clone(), since_seconds).await?;
-        let preview = if recording.is_empty() {
+        let mut preview = if recording.is_empty() {
             pipeline.preview_policy(yaml, PreviewRequest { policy, period_seconds: since_seconds }).await?
         } else {
             pipeline.preview_policy_on(policy, recording.into()).await?
         };
+        preview.decisions = super::policy_trial::as_decided(&self.ledger(), preview.decisions);
         Ok(v1::TestPolicyResponse { notes, ..preview.into() })
     }
 }

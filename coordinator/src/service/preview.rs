@@ -40,7 +40,7 @@ pub(crate) struct Preview {
     pub(crate) affected: Option<AffectedPeers>,
     /// A digest of the outcome without absolute times: it is equal for two previews with the same outcome.
     pub(crate) fingerprint: [u8; 32],
-    pub(crate) undo: Vec<Undo>,
+    pub(crate) undo: Option<Undo>,
 }
 
 impl Service {

@@ -100,6 +100,16 @@ async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
         (MADE, Change::Block(BlockRequest { ttl_seconds: 60, ..block("203.0.113.7") })),
         (REFUSED, Change::Block(block("224.0.0.1"))),
         (REFUSED, Change::Block(block("203.0.113.7/33"))),
+        (
+            MADE,
+            Change::Prolong(ProlongRequest {
+                what: "203.0.113.7".into(),
+                ttl_seconds: 604_800,
+                ..Default::default()
+            }),
+        ),
+        (MADE, Change::Undo(UndoRequest::default())),
+        (REFUSED, Change::Undo(UndoRequest::default())),
         (MADE, Change::Unblock(unblock())),
         (REFUSED, Change::Unblock(unblock())),
         (
@@ -301,7 +311,7 @@ async fn the_decisions_of_a_preview_are_those_of_the_change() {
     assert_eq!((affected.addresses, affected.since), (0, 0), "no sensor has reported flows");
     assert!(!expected.repeated && preview(&mut owner, Change::Block(request)).await.repeated);
 
-    // The undo names the decision that was made.
+    // The undo takes the last change back.
     let undo = expected.undo.unwrap().change.unwrap();
     let lifted = preview(&mut owner, undo.clone()).await;
     assert_eq!((lifted.ended.unwrap().count, lifted.staying.unwrap().count), (1, 1));

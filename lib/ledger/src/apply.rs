@@ -3,7 +3,7 @@
 use super::{
     Actor, AllowEntry, Applied, Change, Command, EndReason, Ledger, Outcome, Refusal, Request, TokenState,
     allowlist::check_never_block,
-    audit::outcome_text,
+    audit::{outcome_text, subject_text},
     context::{Context, check_name},
     expiry::Expiry,
 };
@@ -37,14 +37,19 @@ impl Ledger {
             revision: self.revision + 1,
             changes: Vec::new(),
             audit_note: None,
+            audit_subject: None,
             earlier_allowlist: self.allowlist.clone(),
         };
+        let before = (self.version() >= 8 && request.command.undone_as().is_some()).then(|| self.clone());
         let outcome = self.execute(&mut context, request);
+        if let Some(before) = before.filter(|_| outcome.as_ref().is_ok_and(|it| *it != Outcome::Unchanged)) {
+            self.record_undoable(&before, &request.command, &context.changes);
+        }
         if self.version() >= 6 {
             self.publish_holes(&mut context);
             self.follow_hosts(&request.command);
         }
-        let Context { changes, audit_note: note, .. } = context;
+        let Context { changes, audit_note: note, audit_subject, .. } = context;
         if !changes.is_empty() {
             self.revision += 1;
         }
@@ -53,7 +58,8 @@ impl Ledger {
             text = format!("{text} ({note})");
         }
         if request.command.is_audited() && !self.has_prolonged_login(&request.command) {
-            self.audit.append(log_index, self.now, request, text, self.version() >= 4);
+            let subject = subject_text(&request.command, &outcome, audit_subject, self.version());
+            self.audit.append(log_index, self.now, request, (subject, text), self.version() >= 4);
         }
         let applied = Applied { log_index, revision: self.revision, outcome };
         self.request_cache.insert(request.id, applied.clone());
@@ -85,6 +91,8 @@ impl Ledger {
             Command::UnblockDecision { id, reason } => self.unblock_decision(context, *id, reason),
             Command::UnblockDecisions { ids, reason } => self.unblock_decisions(context, ids, reason),
             Command::Release { id, imported_for, reason } => self.release(context, *id, imported_for, reason),
+            Command::Prolong { ids, ttl_seconds, reason } => self.prolong(context, ids, *ttl_seconds, reason),
+            Command::Undo { log_index, reason } => self.undo(context, *log_index, reason),
             Command::Detect(detection) => Ok(self.detect(context, detection)),
             Command::Expire => Ok(self.expire(context)),
             Command::AllowlistAdd { prefix, reason, expires_at } => {
@@ -165,7 +173,11 @@ impl Ledger {
             }
             Command::BreakerReset { reason } => self.breaker_reset(context, reason),
             Command::RaiseVersion { to } => self.raise_version(*to),
-            Command::SetClock { to } => Ok(self.set_clock(context, *to)),
+            Command::SetClock { to } => {
+                // The journal has times of the earlier clock.
+                self.journal = Default::default();
+                Ok(self.set_clock(context, *to))
+            }
             Command::Content(command) => self.change_content(context, command),
             Command::Alert(command) => self.change_alerts(context, command),
             Command::Relay(command) => self.change_relay(context, command),

@@ -6,10 +6,15 @@ use super::{Command, Outcome, Refusal, Request};
 use netguard_core::{
     audit_chain::{AuditChain, AuditEntry, RENEW},
     decision::Decision,
+    escape::beginning,
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
-use std::ops::Bound;
+use std::{collections::BTreeSet, ops::Bound};
+
+/// Maximum number of targets that a subject names, and the longest reason in it, in bytes.
+const MAX_TARGETS: usize = 20;
+const MAX_REASON: usize = 512;
 
 /// The audit trail: the latest entries, oldest first.
 #[derive(Debug, Clone, Default)]
@@ -30,7 +35,7 @@ impl Audit {
         log_index: u64,
         at: Timestamp,
         request: &Request,
-        outcome: String,
+        (subject, outcome): (String, String),
         is_chained: bool,
     ) {
         self.written += 1;
@@ -40,7 +45,7 @@ impl Audit {
             at,
             actor: request.actor.to_string(),
             action: request.command.action().to_owned(),
-            subject: request.command.subject(),
+            subject,
             outcome,
             trace: request.trace.clone(),
         };
@@ -96,6 +101,43 @@ impl Audit {
     }
 }
 
+/// Returns the subject of an audit entry. Since version 8, it names the targets of decisions instead of their ids,
+/// and ends with the reason that a person gave.
+pub(super) fn subject_text(
+    command: &Command,
+    outcome: &Result<Outcome, Refusal>,
+    given: Option<String>,
+    version: u16,
+) -> String {
+    if version < 8 {
+        return command.subject();
+    }
+    let subject = match (command, outcome) {
+        (
+            Command::UnblockDecision { .. } | Command::UnblockDecisions { .. },
+            Ok(Outcome::Decisions(decisions) | Outcome::Lifted { first: decisions, .. }),
+        ) => targets(decisions.iter()),
+        (Command::Prolong { ttl_seconds, .. }, Ok(Outcome::Decisions(decisions))) => {
+            format!("{} for {ttl_seconds} s", targets(decisions.iter()))
+        }
+        _ => given.unwrap_or_else(|| command.subject()),
+    };
+    match command.reason() {
+        "" => subject,
+        reason => format!("{subject}: {}", beginning(reason, MAX_REASON)),
+    }
+}
+
+/// Names the targets of decisions, each once.
+pub(super) fn targets<'a>(decisions: impl Iterator<Item = &'a Decision>) -> String {
+    let all: BTreeSet<_> = decisions.map(|decision| decision.target).collect();
+    let named: Vec<_> = all.iter().take(MAX_TARGETS).map(ToString::to_string).collect();
+    match all.len() - named.len() {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    }
+}
+
 /// Describes an outcome for the audit trail. All replicas must write the same text, so a text can only change
 /// together with the version.
 pub(super) fn outcome_text(outcome: &Result<Outcome, Refusal>, version: u16) -> String {
@@ -111,7 +153,7 @@ pub(super) fn outcome_text(outcome: &Result<Outcome, Refusal>, version: u16) -> 
         }
         Err(refusal) => format!("refused: {refusal}"),
         Ok(Outcome::Unchanged) => "unchanged".to_owned(),
-        Ok(Outcome::Done) => "done".to_owned(),
+        Ok(Outcome::Done | Outcome::Undone(_)) => "done".to_owned(),
         Ok(Outcome::Decisions(decisions)) => match decisions.as_slice() {
             [one] => decision_text(one),
             many => format!("{} decisions", many.len()),
@@ -154,6 +196,24 @@ fn decision_text(decision: &Decision) -> String {
 }
 
 impl Command {
+    /// Returns the reason that a person gave, unless [`Self::subject`] has it already.
+    fn reason(&self) -> &str {
+        match self {
+            Self::AdminBlock { reason, .. }
+            | Self::AdminBlockAt { reason, .. }
+            | Self::Prolong { reason, .. }
+            | Self::Undo { reason, .. }
+            | Self::UnblockPrefix { reason, .. }
+            | Self::UnblockDecision { reason, .. }
+            | Self::UnblockDecisions { reason, .. }
+            | Self::Release { reason, .. }
+            | Self::AllowlistAdd { reason, .. }
+            | Self::AgentRevoke { reason, .. }
+            | Self::Expect { reason: Some(reason), .. } => reason,
+            _ => "",
+        }
+    }
+
     /// Returns the name of the action in the audit trail.
     #[must_use]
     pub const fn action(&self) -> &'static str {
@@ -166,6 +226,8 @@ impl Command {
             | Self::UnblockDecision { .. }
             | Self::UnblockDecisions { .. }
             | Self::Release { .. } => "unblock",
+            Self::Prolong { .. } => "prolong",
+            Self::Undo { .. } => "undo",
             Self::Expire => "expire",
             Self::AllowlistAdd { .. } | Self::Allow(_) => "allowlist.add",
             Self::AllowlistRemove { .. } => "allowlist.remove",
@@ -269,7 +331,10 @@ impl Command {
             | Self::AllowlistRemove { prefix } => prefix.to_string(),
             Self::Release { id, imported_for, .. } => format!("{id}, imported for {imported_for}"),
             Self::UnblockDecision { id, .. } => id.to_string(),
-            Self::UnblockDecisions { ids, .. } => format!("{} decisions", ids.len()),
+            Self::UnblockDecisions { ids, .. } | Self::Prolong { ids, .. } => {
+                format!("{} decisions", ids.len())
+            }
+            Self::Undo { log_index, .. } => format!("the change with log index {log_index}"),
             Self::Access(command) => command.subject(),
             Self::ChannelSet(channel) => format!("{} to {}", channel.name, channel.kind.name()),
             Self::ChannelRemove { name } => name.clone(),

@@ -316,6 +316,17 @@ pub enum Command {
         peer: String,
         reason: Option<String>,
     },
+    /// Lets decisions end `ttl_seconds` from now, and changes nothing else about them. Since version 8.
+    Prolong {
+        ids: Vec<DecisionId>,
+        ttl_seconds: u64,
+        reason: String,
+    },
+    /// Restores the decisions and the allowlist entry that the command with this log index changed. Since version 8.
+    Undo {
+        log_index: u64,
+        reason: String,
+    },
 }
 
 /// The result of a command.
@@ -382,6 +393,8 @@ pub enum Outcome {
     Models(Vec<ModelChange>),
     /// The signs of a host have led to this detection.
     Detected(Box<Detection>),
+    /// Since version 8.
+    Undone(Box<crate::Undone>),
 }
 
 /// The reason for which a command was refused, with advice for the operator. The audit trail contains these texts,
@@ -477,6 +490,9 @@ pub enum Refusal {
         limit >> 20
     )]
     ContentTotal { limit: u64 },
+    /// Since version 8.
+    #[error("{what} cannot be undone, since it has ended or was changed meanwhile")]
+    ChangedMeanwhile { what: String },
 }
 
 /// Describes a TTL that is not allowed, with durations as people write them.

@@ -22,6 +22,8 @@ pub(super) struct Context<'a> {
     pub(super) changes: Vec<Change>,
     /// Text of the audit entry in addition to the outcome.
     pub(super) audit_note: Option<String>,
+    /// The subject of the audit entry, if the command alone does not name it.
+    pub(super) audit_subject: Option<String>,
     pub(super) earlier_allowlist: PrefixMap<AllowlistEntry>,
 }
 

@@ -48,6 +48,7 @@ mod offences;
 pub mod people;
 mod people_changes;
 mod policies;
+mod prolong;
 mod propose;
 mod quality;
 mod quotas;
@@ -66,6 +67,7 @@ pub mod stored;
 mod suspects;
 #[cfg(test)]
 mod tests;
+mod undo;
 mod version;
 
 pub use access::{Access, AccessCommand, MAX_RANGES_BYTES, Ranges, RuleTrial};
@@ -124,4 +126,5 @@ pub use rollouts::MAX_PAST_ROLLOUTS;
 pub use room::{DecisionRoom, MAX_DECISIONS};
 pub use sensor_location::{MAX_OWN_NETWORKS, ReportedNetworks, SensorLocation};
 pub use state::{Ledger, LedgerError};
+pub use undo::{MAX_UNDOABLE, MAX_UNDONE_DECISIONS, Undone};
 pub use version::{NEWEST_VERSION, OLDEST_VERSION, PREVIOUS_VERSION};

@@ -55,6 +55,11 @@ impl Offences {
         }
     }
 
+    /// Records offences again that an unblock had cleared.
+    pub(super) fn restore(&mut self, source: Prefix, offence: Offence) {
+        self.set(source, offence.count, offence.until, Timestamp::default());
+    }
+
     /// Shifts all times after the ledger's clock was set.
     pub(super) fn shift(&mut self, step: ClockStep) {
         let affected: Vec<Prefix> = self

@@ -167,11 +167,18 @@ impl Ledger {
             Target::Source(prefix) | Target::SourceAt(_, prefix)
                 if self.cause_before_limits(proposed).is_none() || !is_report_only(proposed) =>
             {
-                // The allowed address may have caused the evidence about its network.
-                self.refuse_protected(prefix, self.allowlist.find_overlap(prefix))
+                self.check_automatic(prefix)
             }
             _ => Ok(()),
         }
+    }
+
+    /// Checks that an automatic decision may stop a source.
+    ///
+    /// Errors: those of [`Self::check_never_block`].
+    pub fn check_automatic(&self, source: &Prefix) -> Result<(), Refusal> {
+        // The allowed address may have caused the evidence about its network.
+        self.refuse_protected(source, self.allowlist.find_overlap(source))
     }
 
     /// Returns why a proposal is only simulated, or `None` if it is enforced as far as its quota allows.

@@ -51,7 +51,7 @@ impl Quotas {
         self.counts.get(charge).copied().unwrap_or_default()
     }
 
-    fn charge(&mut self, id: DecisionId, charge: Charge) {
+    pub(super) fn charge(&mut self, id: DecisionId, charge: Charge) {
         self.refund(id);
         self.counts.insert_mut(charge.clone(), self.count(&charge) + 1);
         self.charges.insert_mut(id, charge);

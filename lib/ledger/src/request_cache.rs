@@ -29,6 +29,10 @@ impl RequestCache {
         {
             decisions.truncate(MAX_CACHED_DECISIONS);
         }
+        if let Ok(Outcome::Undone(undone)) = &mut applied.outcome {
+            undone.restored.truncate(MAX_CACHED_DECISIONS);
+            undone.lifted.truncate(MAX_CACHED_DECISIONS);
+        }
         self.answers.insert_mut(id, applied);
         self.order.insert_mut(self.next, id);
         self.next += 1;

@@ -97,6 +97,8 @@ pub struct Ledger {
     pub(crate) access: crate::Access,
     /// Stored since version 7.
     pub(crate) channels: crate::channels::Channels,
+    /// Stored since version 8.
+    pub(crate) journal: crate::undo::Journal,
     pub(crate) quality: Quality,
     /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
     /// version 5.

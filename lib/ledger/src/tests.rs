@@ -24,6 +24,7 @@ mod relay;
 mod rollouts;
 mod room;
 mod sessions;
+mod undo;
 
 use super::*;
 use netguard_core::{
@@ -214,21 +215,21 @@ fn the_audit_trail_has_actor_action_subject_and_outcome() {
                 1,
                 "leader@1",
                 "block",
-                "block 192.0.2.1 for 60 s",
+                "block 192.0.2.1 for 60 s: seen in the log",
                 "decision 00000000000000000000000000000001: block 192.0.2.1"
             ),
             (
                 2,
                 "leader@1",
                 "block",
-                "block 127.0.0.1 for 60 s",
+                "block 127.0.0.1 for 60 s: seen in the log",
                 "refused: 127.0.0.1 overlaps 127.0.0.0/8, which is never blocked: loopback"
             ),
             (
                 3,
                 "leader@1",
                 "allowlist.add",
-                "192.0.2.0/24",
+                "192.0.2.0/24: office",
                 "decision 00000000000000000000000000000001: block 192.0.2.1 (1 lifted)"
             ),
         ]

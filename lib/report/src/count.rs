@@ -11,7 +11,7 @@ use crate::{
     table::{Chunk, Section},
 };
 use foldhash::fast::FixedState;
-use netguard_core::kind::Category;
+use netguard_core::{decision::Origin, kind::Category};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, HashMap},
@@ -246,7 +246,14 @@ impl Counting<'_> {
             };
             let tally = Tally { packets: group.packets, ..own.tally };
             self.sources.offer(group.source, tally, describe);
-            if had_successes {
+            // A person who has allowed or blocked an address has reviewed it.
+            let is_reviewed = || {
+                let source = prefix_of(group.source);
+                let is_by_hand = |row: &Row| row.origin == Origin::Admin.code() && row.lifted_at == 0;
+                groups.decisions_of(group).any(is_by_hand)
+                    || self.query.allowed.iter().any(|it| it.overlaps(&source))
+            };
+            if had_successes && !is_reviewed() {
                 self.likely_mistakes.offer(group.source, tally, describe);
             }
         }

@@ -178,9 +178,10 @@ impl Index {
         };
         if !is_new {
             let Some((number, row)) = decision else { return Ok(()) };
+            // An undo brings a lifted decision back under its id.
             let had_successes =
                 row.had_successes | u8::from(details.as_ref().is_some_and(|it| it.had_successes));
-            return self.table.replace(number, &Row { expires_at, had_successes, ..row });
+            return self.table.replace(number, &Row { expires_at, had_successes, lifted_at: 0, ..row });
         }
         let Some(mut row) = self.describe(Row { id: id.0, expires_at, ..new }, event) else { return Ok(()) };
         // No event says that a simulated decision ends when an enforced one replaces it.

@@ -55,6 +55,8 @@ pub struct ListQuery {
     pub with_total: bool,
     /// Whether the decision that stops most stands in the place of all about its source.
     pub by_source: bool,
+    /// The time of the request. Of the decisions about a source, those that are in force then come first.
+    pub now: u64,
 }
 
 /// What the index knows about a decision besides the event that made it.
@@ -87,11 +89,12 @@ pub struct Page {
     pub lists: Vec<ImportedList>,
 }
 
-/// Orders the decisions about one source: an enforced block first, and of equal ones the latest.
-type Strength = (bool, bool, u64, u128);
+/// Orders the decisions about one source: one in force first, then an enforced block, and of equal ones the latest.
+type Strength = (bool, bool, bool, u64, u128);
 
-fn strength(row: &Row) -> Strength {
-    (row.simulated == 0, row.verb == Verb::Block.code(), row.at, row.id)
+fn strength(row: &Row, now: u64) -> Strength {
+    let is_in_force = row.lifted_at == 0 && row.expires_at > now;
+    (is_in_force, row.simulated == 0, row.verb == Verb::Block.code(), row.at, row.id)
 }
 
 impl ListQuery {
@@ -131,7 +134,7 @@ impl Index {
             filter.matches(row)
                 && (!query.by_source
                     || !row.has_source()
-                    || strongest.get(&row.source()) == Some(&strength(row)))
+                    || strongest.get(&row.source()) == Some(&strength(row, query.now)))
         };
         let mut floods = 0;
         // The extra decision shows whether another page follows.
@@ -184,7 +187,7 @@ impl Index {
             for row in self.table.rows(chunk, &query.period, &mut buffer)? {
                 if row.has_source() && filter.matches(&row) && self.finds(&query.search, &row, &mut text)? {
                     let known = found.entry(row.source()).or_default();
-                    *known = strength(&row).max(*known);
+                    *known = strength(&row, query.now).max(*known);
                 }
             }
         }

@@ -1,7 +1,7 @@
 //! What a report is requested for, and what it contains.
 
 use crate::{imports::ImportedList, selection::Selection};
-use netguard_core::{kind::Category, location::Location};
+use netguard_core::{kind::Category, location::Location, net::Prefix};
 use std::{collections::BTreeMap, ops::Range};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub struct CountQuery {
     /// The most rows of a ranking.
     pub top: usize,
     pub only: Selection,
+    /// The allowlist. Its addresses are no likely mistakes any more.
+    pub allowed: Vec<Prefix>,
 }
 
 impl CountQuery {

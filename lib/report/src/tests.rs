@@ -172,7 +172,7 @@ proptest! {
     fn a_report_equals_a_naive_count(all in decisions(), since in 300..600_u64, step in 1..200_u64, only_scans in any::<bool>()) {
         let period = since..since + 300;
         let only = Selection { category: only_scans.then_some(Category::Scans), ..Selection::default() };
-        let query = CountQuery { period: period.clone(), previous_since: Some(since - 300), step, top: 100, only };
+        let query = CountQuery { period: period.clone(), previous_since: Some(since - 300), step, top: 100, only, allowed: Vec::new() };
         let index = index_of(None, events(&all));
         let report = index.count(&query).unwrap();
 
@@ -261,6 +261,52 @@ fn a_decision_ends_when_it_is_lifted_or_replaced_and_counts_once_if_an_admin_rep
     let ends: Vec<_> =
         page.decisions.iter().map(|it| (it.position.id, it.expires_at, it.lifted_at)).collect();
     assert_eq!(ends, [(2, 200, Some(4)), (1, 100, Some(2))]);
+}
+
+#[test]
+fn a_source_is_listed_by_its_decision_in_force_also_after_an_undo() {
+    let (first, second) = (made(1), Made { source: 1, ..made(2) });
+    let lift = |it: &Made| {
+        Event::Unblock(UnblockEvent {
+            decision: it.decision(100),
+            lifted_because: None,
+            location: Location::default(),
+        })
+    };
+    let events = [
+        first.event(100, None),
+        second.event(100, None),
+        lift(&first),
+        lift(&second),
+        first.event(100, None),
+    ];
+    let index = index_of(None, (1..).zip(events));
+    let page = index.list(&ListQuery { by_source: true, now: 10, ..list_query() }).unwrap();
+    assert_eq!(Vec::from_iter(page.decisions.iter().map(|it| (it.position.id, it.lifted_at))), [(1, None)]);
+    assert_eq!(index.count(&everything()).unwrap().total.decisions, 2);
+}
+
+#[test]
+fn a_likely_mistake_is_reviewed_once_it_is_allowed_or_blocked_by_hand() {
+    let event = |it: Made, origin: &str| {
+        let mut decision = EventDecision { origin: Some(origin.into()), ..it.decision(100) };
+        decision.details.as_mut().unwrap().had_successes = true;
+        (it.at, Event::Decision(DecisionEvent { decision, extended: None, location: Location::default() }))
+    };
+    let detected = (1..=3).map(|id| event(made(id), "detector"));
+    let index = index_of(None, detected.chain([event(Made { source: 2, ..made(4) }, "admin")]));
+    let left =
+        index.count(&CountQuery { allowed: vec![made(1).prefix()], ..everything() }).unwrap().likely_mistakes;
+    assert_eq!((left.total, left.rows[0].key.as_str()), (1, "10.0.0.3"));
+}
+
+#[test]
+fn an_address_is_not_found_as_the_beginning_of_another() {
+    let index = index_of(None, [1, 10, 11].map(|id| (id.into(), made(id).event(100, None))));
+    let found = |search| {
+        index.list(&ListQuery { search: Search::new(search), ..list_query() }).unwrap().decisions.len()
+    };
+    assert_eq!(["10.0.0.1", "10.0.0.10/31", "10.0.0"].map(found), [1, 2, 3]);
 }
 
 #[test]

@@ -29,7 +29,7 @@ pub struct Search {
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Word {
     lowercase: String,
-    /// The word as an address or prefix, which also finds decisions that overlap it.
+    /// The word as an address or prefix, which finds the decisions that overlap it and no others.
     prefix: Option<Prefix>,
     /// The word as the beginning of an id, or as a short id: its value and its number of digits.
     id: Option<(u128, usize)>,
@@ -60,8 +60,10 @@ impl Search {
     pub fn matches(&self, decision: &mut dyn Searched, text: &mut String) -> bool {
         text.clear();
         self.words.iter().all(|word| {
-            if word.prefix.is_some_and(|prefix| decision.overlaps(&prefix)) || word.abbreviates(decision.id())
-            {
+            if let Some(prefix) = &word.prefix {
+                return decision.overlaps(prefix);
+            }
+            if word.abbreviates(decision.id()) {
                 return true;
             }
             if text.is_empty() {

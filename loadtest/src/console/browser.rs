@@ -144,9 +144,14 @@ impl Browser {
 
     /// Presses a key. It goes to the element with the focus.
     pub(super) async fn press(&self, key: Key) -> anyhow::Result<()> {
-        let value = char::from(key);
-        let keys = KeyActions::new("keyboard".to_owned());
-        let keys = keys.then(KeyAction::Down { value }).then(KeyAction::Up { value });
+        self.type_keys(&char::from(key).to_string()).await
+    }
+
+    /// Presses the key of each character.
+    pub(super) async fn type_keys(&self, text: &str) -> anyhow::Result<()> {
+        let press =
+            |keys: KeyActions, value| keys.then(KeyAction::Down { value }).then(KeyAction::Up { value });
+        let keys = text.chars().fold(KeyActions::new("keyboard".to_owned()), press);
         Ok(self.client.perform_actions(keys).await?)
     }
 

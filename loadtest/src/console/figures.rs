@@ -33,6 +33,8 @@ pub(super) struct ConsoleFigures {
     /// Numbers of the first four questions and of the unusual histories that passed their checks. The others are `problems`.
     pub(super) questions_answered: usize,
     pub(super) histories_shown: usize,
+    /// Number of changes that were made in dialogs by keyboard.
+    pub(super) changes_made: usize,
     pub(super) paint: Option<Paint>,
     /// Response times while decisions are made, by request.
     pub(super) answers_ms: BTreeMap<&'static str, Percentiles>,

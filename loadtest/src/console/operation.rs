@@ -64,7 +64,7 @@ async fn unblock_and_undo(stage: &Stage<'_>, browser: &Browser, address: &str) -
     browser.find(DONE).await?;
     ensure!(!is_blocked(stage, address).await?, "a decision about the address is left");
 
-    browser.click("//dialog//button[. = 'Undo …']").await?;
+    browser.click("//dialog//a[. = 'Undo …']").await?;
     browser.find(PREVIEW).await?;
     let shown = browser.run(READ_DIALOG, Vec::new()).await?;
     ensure!(shown == json!({ "path": "/ui/decisions", "scrolls": false }), "the dialog has {shown}");
@@ -97,13 +97,13 @@ async fn block_and_undo(
     choose(browser, hand, "Block …").await?;
     browser.find(PREVIEW).await?;
     ensure!(!is_blocked(stage, address).await?, "the preview alone has blocked the address");
-    choose(browser, hand, "Block ").await?;
+    choose(browser, hand, &format!("Block {address}")).await?;
     browser.find(DONE).await?;
     ensure!(is_blocked(stage, address).await?, "the page reports a block, but the address is not blocked");
 
     choose(browser, hand, "Undo …").await?;
     browser.find(PREVIEW).await?;
-    choose(browser, hand, "Unblock ").await?;
+    choose(browser, hand, "Undo the block").await?;
     browser.find(DONE).await?;
     ensure!(!is_blocked(stage, address).await?, "the address is still blocked after the undo");
     Ok(())

@@ -40,7 +40,7 @@ pub(super) async fn learn(agents: &Agents, admin: &AdminClient) -> anyhow::Resul
 /// Resolves an alert, and imports a run of the lab. The coordinator measures the rest in its history.
 pub(super) async fn add_quality(admin: &AdminClient) -> anyhow::Result<()> {
     let all = v1::ListAlertsRequest { limit: 100, ..Default::default() };
-    let alerts = admin.call("alerts", async |mut client| client.list_alerts(all).await).await?.alerts;
+    let alerts = admin.call("alerts", async |mut client| client.list_alerts(all.clone()).await).await?.alerts;
     let id = alerts
         .iter()
         .rfind(|alert| alert.sources > 0 && alert.kind != "model")

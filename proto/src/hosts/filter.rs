@@ -74,7 +74,6 @@ impl<'a> Filter<'a> {
         let mut within = within.map_err(|_| InvalidQuery::Prefix)?;
         let mut search = query.search.to_lowercase();
         if within.is_empty()
-            && search.contains('/')
             && let Ok(prefix) = search.parse()
         {
             within.push(prefix);
@@ -110,12 +109,9 @@ impl<'a> Filter<'a> {
         };
         match self.query.state.as_str() {
             "" => true,
-            "attention" => rows.any(|row| row.is_suspected || row.gap().is_some()),
+            "attention" => rows.any(Row::needs_attention),
             "compromised" => rows.any(|row| row.is_suspected),
-            "reporting" => {
-                rows.all(|row| !row.is_suspected && row.gap().is_none())
-                    && host.iter().any(|row| !row.is_revoked)
-            }
+            "reporting" => rows.all(|row| !row.needs_attention()) && host.iter().any(|row| !row.is_revoked),
             "behind" => rows.any(|row| row.is_behind),
             "unprotected" => rows.any(|row| row.live.services.iter().any(|it| is_open(it, row))),
             "unrenewed" => rows.any(|row| row.is_unrenewed),

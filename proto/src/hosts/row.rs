@@ -92,12 +92,26 @@ impl<'a> Row<'a> {
         }
     }
 
+    /// Returns whether its host has a service at which attacks are not stopped.
+    #[must_use]
+    pub fn has_unprotected_service(&self) -> bool {
+        let mut services = self.live.services.iter().filter(|service| service.can_be_judged());
+        !self.is_revoked
+            && !self.is_gone
+            && services.any(|it| it.protection_behind(self.obstacles).is_fault())
+    }
+
+    /// Returns whether a person should look at its host.
+    pub(super) fn needs_attention(&self) -> bool {
+        self.is_suspected || self.gap().is_some() || self.has_unprotected_service()
+    }
+
     /// Returns a digit that puts exceptions first. Hosts that are gone need the least attention of these.
     pub(super) fn rank(&self) -> u8 {
         match self.gap() {
             _ if self.is_suspected => 0,
             None if self.is_revoked => 9,
-            None if self.is_behind => 6,
+            None if self.is_behind || self.has_unprotected_service() => 6,
             None => 8,
             Some(Gap::Gone) => 7,
             Some(gap) => gap as u8 + 1,

@@ -1,6 +1,6 @@
 //! The audit trail.
 
-use super::format_iso;
+use super::{Sentence, format_iso};
 use crate::v1;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -8,7 +8,9 @@ use std::collections::VecDeque;
 
 shown! {
     #[derive(Debug, Clone, Serialize, JsonSchema)]
-    pub struct AuditEntry from entry: v1::AuditEntry {
+    pub struct AuditEntry from entry: v1::AuditEntry where {
+        let words = Sentence::new(&entry.actor, &entry.action, &entry.subject, &entry.outcome);
+    } {
         pub number: u64,
         pub at: Option<String> = format_iso(entry.at),
         pub at_us: u64 = entry.at,
@@ -18,6 +20,20 @@ shown! {
         pub outcome: String,
         pub log_index: u64,
         pub traceparent: String,
+        /// Who did what to whom, and why.
+        pub sentence: String = words.to_string(),
+        /// The address, host, person or other object of the action.
+        pub target: String = words.target.clone(),
+        /// The reason that the person gave.
+        pub reason: String = words.reason.clone(),
+    }
+}
+
+impl AuditEntry {
+    /// Returns the parts of its sentence.
+    #[must_use]
+    pub fn words(&self) -> Sentence {
+        Sentence::new(&self.actor, &self.action, &self.subject, &self.outcome)
     }
 }
 

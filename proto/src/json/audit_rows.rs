@@ -39,6 +39,7 @@ pub fn audit_rows(mut entries: Vec<AuditEntry>) -> Vec<AuditEntry> {
     }
     for (row, last) in rows.iter_mut().filter(|(row, last)| row.number != *last) {
         row.outcome += &format!(", numbers {} to {last}", row.number);
+        row.sentence = row.words().to_string();
     }
     rows.into_iter().map(|(row, _)| row).collect()
 }

@@ -19,6 +19,9 @@ pub struct Channel {
     /// Who added it in the console or by the API. `None`: it is in the settings of a relay.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub added_by: Option<String>,
+    /// Why its latest test failed. `None`: it passed, or there was none lately.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failed_test: Option<String>,
 }
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -39,6 +42,7 @@ impl From<v1::ListChannelsResponse> for Channels {
             severity: convert::severity(route.severity())
                 .map(|severity| severity.name().to_owned())
                 .unwrap_or_default(),
+            failed_test: listed.failed_tests.get(&route.channel).cloned(),
             name: route.channel,
             kinds: route.kinds,
             hosts: route.hosts,

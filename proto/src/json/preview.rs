@@ -1,7 +1,7 @@
 //! What a change would do.
 
 use super::{Conversation, Decision, decisions::with_stopped, format_iso};
-use crate::v1::{self, Verb, preview_request::Change};
+use crate::v1::{self, preview_request::Change};
 use data_encoding::HEXLOWER;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -43,7 +43,7 @@ shown! {
         /// The same as long as the outcome is the same, apart from times.
         pub fingerprint: String = HEXLOWER.encode(&preview.fingerprint),
         /// The command of `netguard-admin` that takes the change back.
-        pub undo: Option<String> = commands_of(preview.undo.into_iter().chain(preview.undo_steps)),
+        pub undo: Option<String> = preview.undo.and_then(|undo| command_of(&undo.change?)),
     }
 }
 
@@ -74,26 +74,12 @@ shown! {
     }
 }
 
-/// Returns the commands for all these changes in one line.
-fn commands_of(changes: impl Iterator<Item = v1::PreviewRequest>) -> Option<String> {
-    let commands: Option<Vec<String>> = changes.map(|it| command_of(&it.change?)).collect();
-    commands.map(|commands| commands.join("; ")).filter(|line| !line.is_empty())
-}
-
 /// Returns the command that makes a change, without the reason. `None` if no single command does.
 fn command_of(change: &Change) -> Option<String> {
     let mut command = "netguard ".to_owned();
     // Writing to a text does not fail.
     let _ = match change {
-        Change::Unblock(request) => write!(command, "unblock {}", request.what),
-        Change::Block(request) => {
-            let throttle = if request.verb() == Verb::Throttle { " --throttle" } else { "" };
-            let ports =
-                if request.ports.is_empty() { String::new() } else { format!(" --ports {}", request.ports) };
-            write!(command, "block {} --ttl {}s{throttle}{ports}", request.prefix, request.ttl_seconds)
-        }
-        Change::AddAllowlist(entry) => write!(command, "allowlist add {}", entry.prefix),
-        Change::RemoveAllowlist(request) => write!(command, "allowlist remove {}", request.prefix),
+        Change::Undo(_) => write!(command, "undo"),
         Change::ApplyPolicy(_) => write!(command, "policy rollback"),
         Change::RemovePerson(request) => write!(command, "people remove {}", request.name),
         Change::SetPerson(v1::SetPersonRequest { name, role, disabled, .. }) => {
@@ -115,17 +101,11 @@ mod tests {
 
     #[test]
     fn the_command_that_takes_a_change_back_is_complete() {
-        let block = v1::BlockRequest {
-            prefix: "192.0.2.7".into(),
-            ttl_seconds: 90,
-            verb: Verb::Throttle.into(),
-            ..v1::BlockRequest::default()
-        };
         let person = v1::SetPersonRequest { name: "alice".into(), ..v1::SetPersonRequest::default() };
         let role = v1::SetPersonRequest { role: "admin:viewer".into(), ..person.clone() };
         let disabled = v1::SetPersonRequest { disabled: Some(false), ..person };
         for (change, expected) in [
-            (Change::Block(block), Some("netguard block 192.0.2.7 --ttl 90s --throttle")),
+            (Change::Undo(v1::UndoRequest::default()), Some("netguard undo")),
             (Change::SetPerson(role), Some("netguard people role alice viewer")),
             (Change::SetPerson(disabled), Some("netguard people enable alice")),
             (Change::UpgradeCluster(v1::UpgradeClusterRequest {}), None),

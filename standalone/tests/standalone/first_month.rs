@@ -54,6 +54,8 @@ mod long {
             new.run("leave")?;
             assert!(!new.has_rule() && !first.run("admin hosts")?.contains("shop"));
             assert_eq!(new.set_up(&join)?["name"], "shop");
+            first.run("admin hosts rename c1 gate")?;
+            first.shows("admin hosts", "gate").await?;
             Ok(())
         })
         .await

@@ -79,7 +79,6 @@ pub(super) fn preview() -> PreviewResponse {
         ..AffectedPeers::default()
     };
     let list = |count| Some(PreviewedDecisions { decisions: vec![decision()], count });
-    let undo = UnblockRequest { what: "203.0.113.7".into(), ..UnblockRequest::default() };
     PreviewResponse {
         outcome: HOSTILE.into(),
         made: list(1),
@@ -89,7 +88,7 @@ pub(super) fn preview() -> PreviewResponse {
         canaries: vec!["web-1".into()],
         affected: Some(affected),
         undo: Some(PreviewRequest {
-            change: Some(preview_request::Change::Unblock(undo)),
+            change: Some(preview_request::Change::Undo(UndoRequest::default())),
             after: Vec::new(),
         }),
         ..PreviewResponse::default()

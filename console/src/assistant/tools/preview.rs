@@ -1,7 +1,7 @@
 //! The tool that prepares a change for a person to look at.
 
 use crate::{
-    change::{Act, Change},
+    change::{Act, Change, Known},
     parts::Moment,
 };
 use serde_json::{Map, Value, json};
@@ -63,15 +63,17 @@ pub(super) fn prepare(now: Moment, mut arguments: Map<String, Value>) -> Result<
     if !ACTS.contains(&read.act) {
         return Err("you cannot prepare this: the person has to do it");
     }
-    if [&read.what, &read.ttl, &read.choice].iter().any(|argument| argument.len() > MAX_ARGUMENT) {
+    if ["what", "ttl", "as"].map(|name| read.get(name)).iter().any(|argument| argument.len() > MAX_ARGUMENT) {
         return Err("an argument is too long");
     }
     // The reason in the audit trail is that of the person.
-    let change = Change { ttl: read.ttl, choice: read.choice, ..Change::new(read.act, read.what) };
-    if let Some(missing) = change.missing() {
-        return Err(missing);
+    let change = Change::new(read.act, &read.what).with("ttl", read.get("ttl")).with("as", read.get("as"));
+    if change.what.trim().is_empty() {
+        return Err("`what` is missing");
     }
-    change.request(now).map_err(|_| "`ttl` is no duration such as 4h, or `what` is no id")?;
+    change
+        .request(&Known::default(), now)
+        .map_err(|_| "`ttl` is no duration such as 4h, `what` is no address or id, or `as` is missing")?;
     Ok(change)
 }
 

@@ -43,12 +43,17 @@ async fn a_new_token_is_shown_once_and_never_to_another_website() {
         Ok(v1::CreateApiTokenResponse { token: "the-secret".into(), created: None })
     });
     let mut browser = Browser::open(&fake).await;
-    let form = [("name", "ci"), ("role", "admin:viewer"), ("ttl", "90d")];
-    assert!(browser.post("/ui/account/tokens", &form).await.text().contains("the-secret"));
+    for call in ["Preview", "ListAgents"] {
+        fake.answer(call, |(): ()| Ok(()));
+    }
+    let dialog = browser.get("/ui/preview?act=create-api-token&what=ci").await;
+    assert!(browser.press(&dialog, &[]).await.text().contains("the-secret"));
     assert!(!browser.get("/ui/account").await.body.contains("the-secret"));
     browser.set("sec-fetch-site", "cross-site");
-    assert_eq!(browser.post("/ui/account/tokens", &form).await.status, 403);
+    assert_eq!(browser.press(&dialog, &[]).await.status, 403);
     assert_eq!(fake.calls("CreateApiToken"), 1);
+    fake.sign_in_viewer();
+    assert!(!browser.get("/ui/preview?act=create-api-token").await.text().contains("everything"));
 }
 
 #[tokio::test]

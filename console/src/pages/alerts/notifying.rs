@@ -1,8 +1,8 @@
 //! Who is notified of alerts: the channels, each with a test, and the silences.
 
 use crate::{
-    change::{Act, Change},
-    parts::{Place, actor, format_length, page, prose},
+    change::{Act, Change, send_test},
+    parts::{Place, Tone, actor, badge, format_length, page, prose},
     problem::Problem,
     session::Visitor,
     untrusted::text,
@@ -15,15 +15,10 @@ use http::StatusCode;
 use maud::{Html, html};
 use netguard_proto::{
     json::{Channel, Channels, Silence},
-    v1::{ListChannelsRequest, TestChannelRequest},
+    v1::ListChannelsRequest,
 };
 use serde::Deserialize;
 use std::time::Duration;
-
-pub(super) const ADD_CHANNEL_PATH: &str = "/ui/alerts/channel";
-
-/// Longest wait for the result of a test. A coordinator waits 40 s for the relay.
-const TEST_TIMEOUT: Duration = Duration::from_secs(50);
 
 #[derive(Debug, Deserialize)]
 pub(in crate::pages) struct TestForm {
@@ -41,7 +36,7 @@ pub(super) async fn cards(visitor: &Visitor) -> Result<Html, Problem> {
             section #channels data-part {
                 div.head {
                     h2 { "Channels" }
-                    @if visitor.is_owner() { a href=(ADD_CHANNEL_PATH) { "Add a channel …" } }
+                    @if visitor.is_owner() { a href=(Change::new(Act::AddChannel, "").preview_link()) { "Add a channel …" } }
                 }
                 @match &listed {
                     Err(problem) => { p.quiet { "They cannot be listed: " (problem.explanation()) } }
@@ -74,6 +69,7 @@ fn channels(visitor: &Visitor, listed: &Channels) -> Html {
 
 fn selection(channel: &Channel) -> Html {
     html! {
+        @if let Some(why) = &channel.failed_test { (badge(Tone::Bad, "test failed")) " " (prose(why)) ". It " }
         "gets " @if channel.kinds.is_empty() { "alerts" } @else { (text(&channel.kinds.join(", "))) }
         @if !channel.severity.is_empty() { " from " (channel.severity) " up" }
         @if !channel.hosts.is_empty() { " on " (text(&channel.hosts.join(", "))) }
@@ -136,10 +132,4 @@ pub(in crate::pages) async fn test_channel(
         p.actions { a.button.primary href="/ui/alerts#channels" { "Back to the alerts" } }
     };
     Ok((status, page(&visitor, Place::Alerts, "Test of a channel", "", &main)).into_response())
-}
-
-/// Returns the channel's answer to a test message.
-pub(super) async fn send_test(visitor: &Visitor, name: &str) -> Result<String, Problem> {
-    let mut cluster = visitor.console.cluster.as_person_within(TEST_TIMEOUT, &visitor.credential);
-    Ok(cluster.test_channel(TestChannelRequest { name: name.to_owned() }).await?.into_inner().outcome)
 }

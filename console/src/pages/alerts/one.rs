@@ -27,7 +27,7 @@ pub(super) async fn show(visitor: &Visitor, id: u64) -> Result<Html, Problem> {
     let main = html! {
         h1 #title data-part { (text(&alert_title(&alert))) }
         section #alert data-part {
-            p { (severity_badge(&alert)) " " (state_badges(&alert)) " " span.quiet { (handling(&alert, now)) } }
+            p { (severity_badge(&alert)) " " (state_badges(&alert, &html! { " " span.quiet { (handling(&alert, now)) } })) }
             dl {
                 dt { "Latest report" } dd { (prose(&alert.summary)) }
                 @if let Some(problem) = problem { dt { "What to do" } dd { (prose(problem.remedy)) } }
@@ -120,8 +120,7 @@ fn attackers(alert: &Alert) -> Html {
 /// Returns links to previews of what the person can do about an alert.
 fn actions(alert: &Alert) -> Html {
     let preview = |act| Change::new(act, alert.id.to_string()).preview_link();
-    let silence =
-        Change { host: alert.host.clone().unwrap_or_default(), ..Change::new(Act::Silence, &alert.kind) };
+    let silence = Change::new(Act::Silence, &alert.kind).with("host", alert.host.clone().unwrap_or_default());
     html! {
         p.actions {
             @if alert.state == "open" { a.button.primary href=(preview(Act::Acknowledge)) { "Acknowledge …" } }

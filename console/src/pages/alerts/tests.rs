@@ -28,7 +28,7 @@ async fn cluster() -> (FakeCoordinator, Browser) {
             ..v1::AlertRoute::default()
         };
         let added = v1::AddedChannel { name: "slack".into(), ..v1::AddedChannel::default() };
-        Ok(v1::ListChannelsResponse { channels: vec![mail], added: vec![added] })
+        Ok(v1::ListChannelsResponse { channels: vec![mail], added: vec![added], ..Default::default() })
     });
     fake.answer("ListAlerts", |request: v1::ListAlertsRequest| {
         let mut alerts = vec![
@@ -127,18 +127,25 @@ async fn a_channel_whose_test_fails_is_corrected_in_its_form_and_replaces_no_oth
     fake.answer("TestChannel", |_: v1::TestChannelRequest| {
         Err::<v1::WriteResponse, _>(tonic::Status::failed_precondition("the password is wrong"))
     });
-    let taken =
-        browser.post("/ui/alerts/channel", &[("to", "slack"), ("address", "https://a.example")]).await;
+    for call in ["Preview", "ListAgents"] {
+        fake.answer(call, |(): ()| Ok(()));
+    }
+    let taken = browser.get("/ui/preview?act=add-channel&to=slack&address=https://a.example").await;
     assert!(taken.text().contains("there is a channel slack already"), "{}", taken.text());
 
     let form = [
-        ("to", "email"),
+        ("address", "smtps://a.example"),
         ("recipients", "a@b.example, c@d.example"),
         ("user", HOSTILE),
         ("secret", "s3cr3t"),
     ];
-    let failed = browser.post("/ui/alerts/channel", &form).await;
-    assert!(failed.status == 422 && failed.text().contains("password is wrong"), "{}", failed.text());
+    let previewed = browser.press(&browser.get("/ui/preview?act=add-channel").await, &form).await;
+    let failed = browser.press(&previewed, &form).await;
+    assert!(
+        failed.text().contains("stored, but its test failed: the password is wrong"),
+        "{}",
+        failed.text()
+    );
     assert_eq!(failed.hidden_field("replaces"), "email");
     assert!(
         failed.body.contains("c@d.example")

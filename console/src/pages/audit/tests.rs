@@ -13,8 +13,8 @@ async fn cluster() -> (FakeCoordinator, Browser) {
             number,
             at: AT,
             actor: format!("+{HOSTILE}"),
-            action: format!("act-{number}"),
-            subject: format!("block 203.0.113.7 for 60 s: {HOSTILE}"),
+            action: "block".into(),
+            subject: format!("block 203.0.113.7 for 60 s: act-{number} {HOSTILE}"),
             ..v1::AuditEntry::default()
         });
         Ok(v1::ListAuditResponse { entries: entries.collect(), next: 0, matches: Some(numbers.len() as u64) })

@@ -4,7 +4,7 @@ use crate::{
     change::{Act, Change},
     parts::{
         Column, Enforcement, Moment, Row, Tone, View, actor, attack, attack_title, attacked_hosts, badge,
-        checkbox, count, counted, decision_end, explain_link, location, state, state_badge, table,
+        checkbox, count, counted, decision_end, explain_link, has_ended, location, state, state_badge, table,
     },
     session::Visitor,
     untrusted::text,
@@ -43,7 +43,7 @@ pub(super) fn list(
 fn row(visitor: &Visitor, decision: &Decision, enforcement: &Enforcement) -> Html {
     let now = visitor.now;
     let (holds, hosts) = enforcement.at(decision.revision);
-    let has_ended = decision.lifted_at_us > 0 || (1..=now.0).contains(&decision.expires_at_us);
+    let has_ended = has_ended(decision, now);
     html! {
         tr {
             (checkbox(decision, &decision.target))
@@ -54,7 +54,7 @@ fn row(visitor: &Visitor, decision: &Decision, enforcement: &Enforcement) -> Htm
                 " " (location(decision.location.as_ref()))
             }
             td {
-                (state_badge(decision))
+                (state_badge(decision, now))
                 @if holds < hosts && !has_ended && !decision.simulated && decision.held_by_rollout == 0 {
                     " " small.warning { "on " (holds) " of " (counted(hosts, "host")) }
                 }

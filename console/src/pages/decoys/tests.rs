@@ -52,8 +52,7 @@ async fn a_honeytoken_is_downloaded_from_the_answer_to_its_confirmation() {
     let page =
         browser.get("/ui/preview?act=create-honeytoken&what=share&as=document-pdf&host=http://a").await;
     assert_eq!(fake.calls("CreateHoneytoken"), 0);
-    let fields = ["made", "about", "seal"].map(|name| (name, page.hidden_field(name)));
-    let done = browser.post("/ui/preview", &fields.each_ref().map(|(name, value)| (*name, &**value))).await;
+    let done = browser.press(&page, &[]).await;
     assert!(done.body.contains("href=\"data:application/octet-stream;base64,////\""), "{}", done.body);
     assert_eq!(done.header("cache-control"), "no-store");
 }

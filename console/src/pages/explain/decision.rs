@@ -2,8 +2,8 @@
 
 use crate::{
     parts::{
-        Column, Moment, Tone, attack_title, badge, count, counted, format_length, host_link, link, prose,
-        state_badge, table, technique,
+        Column, Moment, Tone, active_badge, attack_title, badge, count, counted, format_length, host_link,
+        link, prose, table, technique,
     },
     untrusted::text,
 };
@@ -61,7 +61,7 @@ fn decided(explained: &ExplainedDecision, now: Moment) -> Html {
     html! {
         div.head {
             h2 { "Evidence: " (text(&attack_title(decision))) }
-            span { (state_badge(decision)) @if !explained.active { " " (badge(Tone::Neutral, "ended")) } }
+            @if explained.active { (active_badge(decision)) } @else { (badge(Tone::Neutral, "ended")) }
         }
         (facts(explained, now))
         @if let Some(page) = &explained.trace_url { p { a rel="noreferrer" href=(page) { "Open the trace" } } }

@@ -2,7 +2,7 @@
 
 use super::summary;
 use crate::{
-    parts::{DECISIONS, Tone, agent_address, badge, counted, country, host_link, link, prose, state_badge},
+    parts::{DECISIONS, Tone, active_badge, agent_address, badge, counted, country, host_link, link, prose},
     queries::MAX_NAMED_HOSTS,
     session::Visitor,
     untrusted::text,
@@ -63,7 +63,7 @@ pub(super) fn state(target: &str, explanation: &Explanation) -> Html {
         span.hidden { "is " }
         @match leading(target, explanation) {
             _ if refusing_rule(target, explanation).is_some() => { (badge(Tone::Warning, "refused by an access rule")) }
-            Some(explained) => { (state_badge(&explained.decision)) }
+            Some(explained) => { (active_badge(&explained.decision)) }
             None => {
                 @if active(explanation).any(|it| !it.decision.simulated) { (badge(Tone::Warning, "partly blocked")) }
                 @else { (badge(Tone::Good, "not blocked")) }
@@ -170,13 +170,19 @@ fn actions(target: &str, explanation: &Explanation) -> Html {
                         @if decision.simulated { "Discard the decision …" } @else if is_shielded { "Lift the shield …" } @else { "Unblock …" }
                     }
                 } @else if active(explanation).next().is_some() {
-                    a.button href=(preview("unblock", target)) { "Unblock all within it …" }
+                    a.button href=(link("/ui/preview", &[("act", "unblock"), ("what", target), ("as", "within")])) { "Unblock all within it …" }
                 }
                 @if is_source && !is_shielded {
-                    a.button href=(preview("block", target)) { @if enforced == Some("block") { "Block longer …" } @else { "Block …" } }
-                    @if enforced.is_none() { a.button href=(preview("throttle", target)) { "Throttle …" } }
+                    @if let Some(block) = leading.filter(|_| enforced == Some("block")) {
+                        a.button href=(preview("prolong", &block.id)) { "Block longer …" }
+                    }
+                    // A block of one service leaves room for one of all ports.
+                    @if !explanation.never_blocked && (enforced != Some("block") || leading.is_some_and(|it| it.ports.is_some())) {
+                        a.button href=(preview("block", target)) { "Block …" }
+                    }
+                    @if enforced.is_none() && !explanation.never_blocked { a.button href=(preview("throttle", target)) { "Throttle …" } }
                     a.button href=(preview("allow", target)) { "Never block …" }
-                    @if !target.contains('/') { a.button href=(preview("forget", target)) { "Forget its standing …" } }
+                    @if !target.contains('/') { a.button href=(preview("forget", target)) { "Forget its reputation …" } }
                 }
             }
         }

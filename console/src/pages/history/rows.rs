@@ -10,7 +10,10 @@ use netguard_core::{
     identity::with_short_names,
     time::Timestamp,
 };
-use netguard_proto::{json::format_iso, v1};
+use netguard_proto::{
+    json::{Sentence, format_iso},
+    v1,
+};
 
 /// Most lines of an event's JSON that the page shows.
 const MAX_LINES: usize = 120;
@@ -100,13 +103,18 @@ impl Past {
                 th scope="row" { (about(&record.subject())) }
                 td.grows {
                     details {
-                        summary { @if self.is_gap() { strong { "Gap: " } } (sentence(&with_short_names(&record.describe()))) }
+                        summary { @if self.is_gap() { strong { "Gap: " } } (sentence(&with_short_names(&self.description()))) }
                         pre { (self.pretty()) }
                     }
                     @if self.earlier > 0 { small { a href=(self.each_event()) { "and " (count(self.earlier)) " more of this action" } } }
                 }
             }
         }
+    }
+
+    /// Returns what happened, and for a change who made it.
+    fn description(&self) -> String {
+        Sentence::of_event(&self.record).map_or_else(|| self.record.describe(), |words| words.to_string())
     }
 
     fn pretty(&self) -> Html {
@@ -150,7 +158,7 @@ impl Row for Past {
             record.severity().name().to_owned(),
             record.event.event_type().to_owned(),
             record.subject().to_string(),
-            record.describe(),
+            self.description(),
             self.id.clone(),
             self.json.clone(),
         ]

@@ -18,7 +18,7 @@ pub(crate) async fn save(visitor: Visitor, Form(packets): Form<Packets>) -> Resu
 }
 
 pub(super) fn card(visitor: &Visitor, sensor: &Agent, pauses: &[CapturePause]) -> Html {
-    let pause = Change { ttl: "1h".to_owned(), ..Change::new(Act::PauseCapture, &sensor.id) };
+    let pause = Change::new(Act::PauseCapture, &sensor.id);
     html! {
         h2 { "Capture" }
         @if let Some(paused) = pauses.iter().find(|pause| pause.sensor == sensor.id) {

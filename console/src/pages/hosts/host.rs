@@ -101,7 +101,7 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
         section #capture data-part {
             @if let (Some(sensor), Ok(listed)) = (sensor, &pauses) { (capture::card(visitor, sensor, &listed.get_ref().pauses)) }
         }
-        section #manage { (manage::card(visitor, name, &host.agents)) }
+        section #manage data-part { (manage::card(visitor, name, &host.agents, &status)) }
         section #logs data-part { @for agent in &host.agents { @if !agent.logs.is_empty() { (logs(&agent.logs)) } } }
         @if let Ok(report) = &report { (location_credit(&report.locations)) }
     };

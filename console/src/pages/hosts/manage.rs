@@ -6,7 +6,7 @@ use crate::{
     untrusted::text,
 };
 use maud::{Html, html};
-use netguard_proto::v1::Agent;
+use netguard_proto::{json::Status, v1::Agent};
 use std::collections::BTreeMap;
 
 pub(super) fn labels(agents: &[&Agent]) -> Html {
@@ -24,24 +24,23 @@ pub(super) fn endings(name: &str) -> Html {
     }
 }
 
-pub(super) fn card(visitor: &Visitor, name: &str, agents: &[&Agent]) -> Html {
-    let forms = [
-        (Act::LabelHost, "Labels: KEY=VALUE sets one, KEY- removes it", "Label …"),
-        (Act::RenameHost, "New name", "Rename …"),
+pub(super) fn card(visitor: &Visitor, name: &str, agents: &[&Agent], status: &Status) -> Html {
+    let has_only_coordinator = matches!(status.coordinators.as_slice(), [only] if only.host == name);
+    let is_single = has_only_coordinator && super::add::is_alone(status);
+    let acts = [
+        (Act::LabelHost, "Label …", true),
+        (Act::RenameHost, "Rename …", !is_single),
+        (Act::ReplaceHost, "Replace its machine …", !is_single),
+        (Act::RemoveHost, "Remove …", !has_only_coordinator),
     ];
     html! {
         h2 { "Labels and membership" }
         @if agents.iter().all(|agent| agent.labels.is_empty()) { p.quiet { "It has no labels." } } @else { p { (labels(agents)) } }
         @if visitor.is_owner() {
-            @for (act, label, button) in forms {
-                form.filter action="/ui/preview" {
-                    input type="hidden" name="act" value=(act.name());
-                    input type="hidden" name="what" value=(name);
-                    label { (label) input name="host" maxlength="200" spellcheck="false" required; }
-                    button { (button) }
-                }
+            p.actions { @for (act, label, is_possible) in acts { @if is_possible { a.button href=(Change::new(act, name).preview_link()) { (label) } } } }
+            @if is_single {
+                p.hint { "To rename it, set " code { "host_name" } " in " code { "/etc/netguard/netguard.yaml" } ", and run " code { "sudo systemctl restart netguard" } "." }
             }
-            (endings(name))
         }
     }
 }

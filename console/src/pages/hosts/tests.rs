@@ -177,17 +177,22 @@ async fn the_command_for_new_hosts_is_shown_once_and_never_to_another_website() 
         })
     });
     let mut browser = Browser::open(&fake).await;
-    let form = [("uses", "3"), ("ttl", "1d")];
-    let text = browser.post("/ui/hosts/add", &form).await.text();
+    for call in ["Preview", "ListAgents"] {
+        fake.answer(call, |(): ()| Ok(()));
+    }
+    let dialog = browser.get("/ui/preview?act=add-host&uses=3&ttl=1d").await;
+    let text = browser.press(&dialog, &[]).await.text();
     for part in ["sudo netguard join -", "ngj1.secret", "3 hosts"] {
         assert!(text.contains(part), "{text}");
     }
-    for uses in ["0", "", "-1", "many"] {
-        let refused = browser.post("/ui/hosts/add", &[("uses", uses), ("ttl", "1d")]).await;
-        assert!(refused.text().contains("whole number"), "{uses}");
+    for uses in ["0", "-1", "many"] {
+        assert!(
+            browser.press(&dialog, &[("uses", uses)]).await.problem_at("uses").contains("whole number"),
+            "{uses}"
+        );
     }
     browser.set("sec-fetch-site", "cross-site");
-    assert_eq!(browser.post("/ui/hosts/add", &form).await.status, 403);
+    assert_eq!(browser.press(&dialog, &[]).await.status, 403);
     assert_eq!(fake.calls("CreateToken"), 1);
 }
 

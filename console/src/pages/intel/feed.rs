@@ -2,7 +2,7 @@
 
 use super::feeds::{fetched, next_try, state};
 use crate::{
-    change::{Act, Change, FeedForm},
+    change::{Act, Change},
     parts::{
         Column, Field, Moment, Place, View, count, counted, filters, head, listings, next_page, page, prose,
         table,
@@ -12,12 +12,10 @@ use crate::{
     untrusted::text,
 };
 use maud::{Html, html};
-use netguard_daemon::config::HumanDuration;
 use netguard_proto::{
     json::{Feed, FeedSummary},
     v1::ListIndicatorsRequest,
 };
-use std::time::Duration;
 
 /// Entries on a page.
 const PAGE: u32 = 25;
@@ -41,6 +39,7 @@ pub(super) async fn show(visitor: &Visitor, view: &View, feed: &Feed, sensors: u
         (Act::RefreshFeed, "Fetch now …", feed.next_try_us > 0),
         (Act::EnableFeed, "Enable …", !is_enabled),
         (Act::DisableFeed, "Disable …", is_enabled),
+        (Act::SetFeed, "Change …", true),
         (Act::RemoveFeed, "Remove …", true),
     ];
     let controls = html! {
@@ -52,7 +51,6 @@ pub(super) async fn show(visitor: &Visitor, view: &View, feed: &Feed, sensors: u
         (head(&html! { (text(&feed.name)) " " span #state data-part { (state(feed)) } }, &controls))
         section {
             div #feed data-part { (facts(feed, sensors, visitor.now)) }
-            @if visitor.is_owner() { (settings(feed)) }
         }
         (refused(feed.held.as_ref().unwrap_or(&feed.summary)))
         section {
@@ -88,35 +86,6 @@ fn facts(feed: &Feed, sensors: u32, now: Moment) -> Html {
             }
             dt { "Action" } dd { (text(&feed.action_in_words())) }
             @if let Some(credit) = &feed.credit { dt { "Terms" } dd { (text(credit)) } }
-        }
-    }
-}
-
-fn settings(feed: &Feed) -> Html {
-    let form = FeedForm {
-        secret: feed.secret.clone().unwrap_or_default(),
-        every: HumanDuration(Duration::from_secs(feed.every_seconds)).to_string(),
-        confidence: feed.confidence.map(|confidence| confidence.to_string()).unwrap_or_default(),
-        column: feed.column.clone().unwrap_or_default(),
-        lifetime: feed.lifetime_days.map(|days| days.to_string()).unwrap_or_default(),
-        effect: feed.action.clone(),
-        provider: feed.provider.clone(),
-        reliability: feed.reliability.to_string(),
-        reserved: if feed.allow_reserved { "yes" } else { "no" }.to_owned(),
-        inside: if feed.allow_private { "yes" } else { "no" }.to_owned(),
-        // The URL that is shown lacks the values of its query.
-        ..FeedForm::default()
-    };
-    html! {
-        details {
-            summary { "Change its settings" }
-            form.fields action="/ui/preview" {
-                input type="hidden" name="act" value=(Act::SetFeed.name());
-                input type="hidden" name="what" value=(feed.name);
-                (form.fields(!feed.sources.is_empty(), feed.sources.is_empty()))
-                p.hint { "An empty field stays as it is." }
-                button { "Show what it would do" }
-            }
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The list of feeds, and the ways to add one.
 
 use crate::{
-    change::{Act, Change, FeedForm},
+    change::{Act, Change},
     parts::{Column, Moment, Tone, badge, count, feed_link, prose, table},
     session::Visitor,
     untrusted::text,
@@ -89,16 +89,7 @@ pub(super) fn catalogue(visitor: &Visitor, list: &Feeds) -> Html {
             h2 { "Add a feed" }
             (table(&html! { "Nothing is fetched until an owner adds it. Check each publisher's terms." }, &COLUMNS, None, &rows))
             @if visitor.is_owner() {
-                details {
-                    summary { "Another URL, or a list of your own" }
-                    form.fields action="/ui/preview" {
-                        input type="hidden" name="act" value=(Act::AddFeed.name());
-                        label for="name" { "Name" } input #name name="what" required maxlength="58" autocomplete="off";
-                        (FeedForm::default().fields(true, true))
-                        button { "Add it …" }
-                    }
-                    p.hint { "For a longer list, run " (crate::parts::prose("`netguard feeds add NAME FILE`")) "." }
-                }
+                p { a.button href=(Change::new(Act::AddFeed, "").preview_link()) { "Add another URL, or a list of your own …" } }
             }
         }
     }

@@ -22,7 +22,11 @@ pub(super) fn checklist(status: &Status, has_channel: bool) -> Html {
             ("Put your own addresses on the allowlist", "/ui/allowlist"),
             "Then no mistake of yours can lock you out.",
         ),
-        (has_channel, ("Get alerts", "/ui/alerts/channel"), "Add a mail address or a chat, and send a test."),
+        (
+            has_channel,
+            ("Get alerts", "/ui/alerts#channels"),
+            "Add a mail address or a chat, and send a test.",
+        ),
         (
             status.mode == "enforce",
             ("Switch blocking on", "/ui/policy"),

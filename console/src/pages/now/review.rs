@@ -13,7 +13,7 @@ const COLUMNS: [Column; 4] = [
     Column::new("Address", "", ""),
     Column::new("Service", "", "grows"),
     Column::new("Decisions", "", "number"),
-    Column::new("If you know it", "", ""),
+    Column::new("Your verdict", "", ""),
 ];
 
 /// Lists the addresses that had successes. During a trial, it also says that there are none.
@@ -27,7 +27,8 @@ pub(super) fn likely_mistakes(visitor: &Visitor, shown: Shown<'_>, is_trial: boo
                 td.number data-label="decisions" { a href=(shown.list(&[("source", &row.key)])) { (count(row.tally.decisions)) } }
                 td.short {
                     @if visitor.may_operate() {
-                        a.button href=(Change::new(Act::Allow, &row.key).preview_link()) { "Never block" span.hidden { " " (text(&row.key)) } " …" }
+                        a.button href=(Change::new(Act::Allow, &row.key).preview_link()) { "Never block" span.hidden { " " (text(&row.key)) } " …" } " "
+                        a.button href=(Change::new(Act::Block, &row.key).preview_link()) { "Block" span.hidden { " " (text(&row.key)) } " …" }
                     }
                 }
             }
@@ -44,7 +45,7 @@ pub(super) fn likely_mistakes(visitor: &Visitor, shown: Shown<'_>, is_trial: boo
                 (table(&caption, &COLUMNS, None, &rows))
             } @else if is_trial && report.total.attackers > 0 {
                 h2 { "Likely false positives" }
-                p { "None " (range.words(now)) ": no attacker had logged in or used a website before." }
+                p { "None is left to review " (range.words(now)) ": no other attacker had logged in or used a website before." }
             }
         }
     }

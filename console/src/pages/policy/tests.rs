@@ -1,175 +1,145 @@
-//! The whole way from the text of a policy to the new version.
+//! The whole way from a setting of the policy to the new version.
 
 use crate::{
-    session::seal::Sealed,
-    testing::{Answer, Browser, FakeCoordinator, HOSTILE, session, visitor_credential},
+    change::policy::settings_changed,
+    testing::{Browser, FakeCoordinator, HOSTILE, visitor_credential},
 };
-use netguard_proto::v1;
-use std::{
-    sync::{Arc, Mutex},
-    time::{Duration, SystemTime},
-};
-use tonic::Status;
+use netguard_proto::v1::{self, preview_request::Change as Request};
+use std::sync::{Arc, Mutex};
 
-/// Starts a cluster with policy 3. It accepts a policy that was made from its current one.
-async fn cluster() -> FakeCoordinator {
+const POLICY: &str =
+    "mode: simulate\nkinds:\n  port_scan: {threshold: 30, weight: 9}\n  acme/bot: {mode: observe}\n";
+
+/// Starts a cluster whose second version is [`POLICY`]. It accepts a policy that was made from its current one.
+async fn cluster() -> (FakeCoordinator, Browser) {
     let fake = FakeCoordinator::start().await;
-    let current = Arc::new(Mutex::new((3, "mode: simulate\n".to_owned())));
-    let stored = current.clone();
+    let versions = Arc::new(Mutex::new(vec!["mode: observe\n".to_owned(), POLICY.to_owned()]));
+    let (stored, previewed) = (versions.clone(), versions.clone());
     fake.answer("GetPolicy", move |request: v1::GetPolicyRequest| {
-        let (version, yaml) = stored.lock().unwrap().clone();
-        let (version, yaml) = match request.version {
-            0 => (version, yaml),
-            earlier => (earlier, "mode: simulate\nact_score: 50\n".to_owned()),
-        };
-        Ok(v1::PolicyDocument { yaml, version, applied_by: HOSTILE.into(), ..v1::PolicyDocument::default() })
+        let all = stored.lock().unwrap();
+        let version = if request.version == 0 { all.len() as u64 } else { request.version };
+        let (yaml, reporting_kinds) =
+            (all[usize::try_from(version).unwrap() - 1].clone(), vec!["web_scan".into()]);
+        Ok(v1::PolicyDocument { yaml, version, applied_by: HOSTILE.into(), applied_at: 1, reporting_kinds })
+    });
+    fake.answer("Preview", move |request: v1::PreviewRequest| {
+        let Some(Request::ApplyPolicy(request)) = request.change else { panic!("{request:?}") };
+        let is_current = request.base_version == previewed.lock().unwrap().len() as u64;
+        let refused = if is_current { "" } else { "the policy has changed" }.to_owned();
+        Ok(v1::PreviewResponse { refused, ..v1::PreviewResponse::default() })
     });
     fake.answer("ApplyPolicy", move |request: v1::ApplyPolicyRequest| {
-        let mut current = current.lock().unwrap();
-        if request.yaml.contains("bad") {
-            return Err(Status::invalid_argument("line 1: unknown setting `bad`"));
-        }
-        if request.base_version != current.0 {
-            return Err(Status::aborted("the policy has changed"));
-        }
-        if !request.dry_run {
-            *current = (current.0 + 1, request.yaml);
-        }
+        versions.lock().unwrap().push(request.yaml);
         Ok(v1::WriteResponse::default())
     });
     fake.answer("TestPolicy", |_: v1::TestPolicyRequest| {
-        let trial = v1::PolicyTrial {
-            effect: "gained".into(),
-            verb: "block".into(),
-            target: "203.0.113.7".into(),
-            reason: HOSTILE.into(),
-            ..v1::PolicyTrial::default()
-        };
+        let [effect, verb, target, reason] = ["gained", "block", "203.0.113.7", HOSTILE].map(str::to_owned);
+        let trial = v1::PolicyTrial { effect, verb, target, reason, ..v1::PolicyTrial::default() };
         Ok(v1::TestPolicyResponse { trials: vec![trial], ..v1::TestPolicyResponse::default() })
     });
-    fake
+    fake.answer("ListAgents", |(): ()| Ok(()));
+    let browser = Browser::open(&fake).await;
+    (fake, browser)
+}
+
+async fn apply_as_colleague(fake: &FakeCoordinator, yaml: String) {
+    let request = v1::ApplyPolicyRequest { yaml, ..v1::ApplyPolicyRequest::default() };
+    fake.cluster().as_person(&visitor_credential()).apply_policy(request).await.unwrap();
+}
+
+fn changes_in(yaml: &str) -> Vec<String> {
+    settings_changed(POLICY, yaml)
+        .into_iter()
+        .map(|it| format!("{}={}", it.setting, it.to.unwrap_or_default()))
+        .collect()
 }
 
 #[tokio::test]
-async fn a_policy_is_compared_confirmed_and_applied_once() {
-    let fake = cluster().await;
-    let browser = Browser::open(&fake).await;
-    let preview = browser.post("/ui/policy", &[("yaml", "mode: enforce\r\n"), ("base", "3")]).await;
-    let text = preview.text();
-    assert!(
-        text.contains("Nothing has been changed yet") && text.contains("new: block 203.0.113.7"),
-        "{text}"
-    );
-    assert!(text.contains("modesimulateenforce"), "{text}");
-    assert!(!preview.body.contains("<script>alert"), "{}", preview.body);
-    let fields = ["made", "about", "seal"].map(|name| (name, preview.hidden_field(name)));
-    let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
-    for _ in 0..2 {
-        let applied = browser.post("/ui/policy/apply", &fields).await;
-        assert_eq!((applied.status.as_u16(), applied.header("location")), (303, "/ui/policy?applied=4"));
+async fn each_dialog_changes_only_its_settings_and_is_tried_on_past_traffic() {
+    let (fake, browser) = cluster().await;
+    for (query, expected) in [
+        ("set-durations&ttl_ladder_seconds=1h+1d", "ttl_ladder_seconds=- 3600\n- 86400"),
+        ("set-mode&as=enforce", "mode=enforce"),
+        ("set-kind&what=port_scan&threshold=45", "kinds.port_scan.threshold=45"),
+        ("set-kind&what=acme/bot&as=", "kinds.acme/bot.mode="),
+        ("set-strictness&as=strict", "strictness=strict"),
+    ] {
+        let page = browser.get(&format!("/ui/preview?act={query}")).await;
+        assert_eq!(changes_in(&fake.previewed_policy().yaml), [expected], "{}", page.text());
+        assert_eq!(
+            page.text().contains("203.0.113.7new: block"),
+            !query.starts_with("set-durations"),
+            "{query}"
+        );
+        assert!(!page.body.contains("<script>alert"), "{}", page.body);
     }
-    assert!(browser.get("/ui/policy?applied=4").await.text().contains("Policy 4 holds now."));
-    let changed = fields.map(|(name, value)| (name, format!("{value}A")));
-    let changed = changed.each_ref().map(|(name, value)| (*name, value.as_str()));
-    assert_eq!(browser.post("/ui/policy/apply", &changed).await.status, 403);
+    assert_eq!(fake.calls("ApplyPolicy"), 0);
 }
 
 #[tokio::test]
-async fn a_wrong_policy_and_one_that_is_out_of_date_are_not_applied() {
-    let fake = cluster().await;
-    let browser = Browser::open(&fake).await;
-    let wrong = browser.post("/ui/policy", &[("yaml", "bad: 1\n"), ("base", "3")]).await;
-    assert!(wrong.status == 422 && wrong.text().contains("unknown setting bad"), "{}", wrong.text());
-    assert!(wrong.body.contains("bad: 1\n</textarea>"), "{}", wrong.body);
-    let field = browser.post("/ui/policy/settings", &[("base", "3"), ("trusted.proxies", "bad")]).await;
-    assert!(field.status == 422 && field.text().contains("unknown setting"), "{}", field.text());
-    assert!(!field.body.contains("<textarea"), "{}", field.body);
-    let preview = browser.post("/ui/policy", &[("yaml", "act_score: 9\n"), ("base", "3")]).await;
-    let fields = ["made", "about", "seal"].map(|name| (name, preview.hidden_field(name)));
-    let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
-    let other = v1::ApplyPolicyRequest { yaml: "mode: enforce\n".into(), base_version: 3, dry_run: false };
-    fake.cluster().as_person(&visitor_credential()).apply_policy(other).await.unwrap();
-    let again = browser.post("/ui/policy/apply", &fields).await;
-    assert!(again.text().contains("Somebody else has changed the policy meanwhile"), "{}", again.text());
+async fn wrong_values_are_marked_at_their_fields() {
+    let (fake, browser) = cluster().await;
+    for (query, field, why) in [
+        ("set-durations&max_ttl_seconds=soon", "max_ttl_seconds", "no duration"),
+        ("set-kind&what=port_scan&threshold=many", "threshold", "whole number"),
+        ("set-kind&what=port_scan&threshold=0", "threshold", "this takes"),
+    ] {
+        let page = browser.get(&format!("/ui/preview?act={query}")).await;
+        assert!(page.status == 422 && page.problem_at(field).contains(why), "{query}: {}", page.text());
+    }
+    assert_eq!(fake.calls("Preview"), 0);
 }
 
 #[tokio::test]
-async fn a_policy_that_was_confirmed_too_late_is_shown_again_with_its_text() {
-    let fake = cluster().await;
-    let browser = Browser::open(&fake).await;
-    let (about, shown_at) = ("3\nact_score: 77\n", SystemTime::now() - Duration::from_secs(2 * 3_600));
-    let sealed = Sealed::new(&visitor_credential(), "policy", about, shown_at).fields().into_string();
-    let preview = Answer { body: sealed, ..browser.get("/ui/policy").await };
-    let fields = ["made", "about", "seal"].map(|name| (name, preview.hidden_field(name)));
-    let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
-    let again = browser.post("/ui/policy/apply", &fields).await;
-    assert!(again.text().contains("That page was an hour old"), "{}", again.text());
-    assert!(again.body.contains("act_score: 77"), "{}", again.body);
-}
-
-#[tokio::test]
-async fn an_earlier_version_can_be_applied_again() {
-    let fake = cluster().await;
-    let page = Browser::open(&fake).await.get("/ui/policy?version=2").await;
+async fn the_editor_keeps_what_a_colleague_has_changed_meanwhile() {
+    let (fake, browser) = cluster().await;
+    let opened = browser.get("/ui/preview?act=edit-policy").await;
+    let edited = browser.press(&opened, &[("yaml", &format!("{POLICY}strictness: strict\r\n"))]).await;
+    apply_as_colleague(&fake, POLICY.replace("simulate", "enforce")).await;
+    let warned = browser.press(&edited, &[]).await;
     assert!(
-        page.text().contains("Apply version 2 again …") && page.text().contains("act_score50"),
+        warned.text().contains("nothing was done") && warned.text().contains("That change stays"),
+        "{}",
+        warned.text()
+    );
+    assert!(browser.press(&warned, &[]).await.text().contains("Done: Apply this policy"));
+    let applied = fake.requests::<v1::ApplyPolicyRequest>("ApplyPolicy").pop().unwrap();
+    assert_eq!(changes_in(&applied.yaml), ["mode=enforce", "strictness=strict"]);
+}
+
+#[tokio::test]
+async fn versions_have_their_authors_and_an_earlier_one_can_be_restored() {
+    let (fake, browser) = cluster().await;
+    let page = browser.get("/ui/policy").await;
+    assert!(
+        page.text().contains("Version 2Jan 1 00:00, by <script>") && !page.body.contains("<script>alert"),
         "{}",
         page.text()
     );
-}
-
-/// Lets the cluster have a policy with settings that the table does not show. Version 2 had another threshold.
-fn answer_settings(fake: &FakeCoordinator) {
-    fake.answer("GetPolicy", |request: v1::GetPolicyRequest| {
-        let (version, threshold) = if request.version == 2 { (2, 20) } else { (3, 30) };
-        let yaml = format!(
-            "mode: simulate\nact_score: 70\nkinds:\n  port_scan: {{threshold: {threshold}, weight: 9}}\n  acme/bot: {{mode: observe}}\n"
-        );
-        Ok(v1::PolicyDocument { yaml, version, reporting_kinds: vec!["web_scan".into()], ..Default::default() })
-    });
+    assert!(browser.get("/ui/policy?version=1").await.text().contains("Go back to version 1 …"));
+    browser.get("/ui/preview?act=restore-policy&what=1").await;
+    assert_eq!(fake.previewed_policy().yaml, "mode: observe\n");
 }
 
 #[tokio::test]
-async fn the_switch_and_the_table_change_only_what_a_person_has_changed() {
-    let fake = cluster().await;
-    answer_settings(&fake);
-    let browser = Browser::open(&fake).await;
-    let changed = async |fields: &[(&str, &str)]| {
-        let preview = browser.post("/ui/policy/settings", fields).await;
-        assert!(preview.text().contains("Nothing has been changed yet"), "{}", preview.text());
-        let request = fake.requests::<v1::ApplyPolicyRequest>("ApplyPolicy").pop().unwrap();
-        assert!(request.dry_run && request.base_version == 3);
-        let before = "mode: simulate\nact_score: 70\nkinds: {port_scan: {threshold: 30, weight: 9}, acme/bot: {mode: observe}}";
-        let changes = super::settings_changed(before, &request.yaml).into_iter();
-        changes.map(|it| format!("{}={}", it.setting, it.to.unwrap_or_default())).collect::<Vec<_>>()
+async fn detections_have_the_thresholds_that_hold_and_only_owners_get_buttons() {
+    let (fake, browser) = cluster().await;
+    let threshold = async || {
+        let text = browser.get("/ui/policy").await.text();
+        text.split_once("brute_force").unwrap().1.split(' ').next().unwrap().parse::<u64>().unwrap()
     };
-    assert_eq!(changed(&[("base", "3"), ("mode", "enforce")]).await, ["mode=enforce"]);
-    let table = [("base", "3"), ("threshold.port_scan", "45"), ("mode.port_scan", ""), ("mode.acme/bot", "")];
-    assert_eq!(changed(&table).await, ["kinds.acme/bot.mode=", "kinds.port_scan.threshold=45"]);
-    // A form of version 2 does not take back the threshold that somebody else has set since.
-    let outdated = [("base", "2"), ("threshold.port_scan", "20"), ("mode.web_sqli", "enforce")];
-    assert_eq!(changed(&outdated).await, ["kinds.web_sqli.mode=enforce"]);
-    let wrong = browser.post("/ui/policy/settings", &[("base", "3"), ("threshold.port_scan", HOSTILE)]).await;
-    assert!(wrong.status == 422 && !wrong.body.contains("<script>alert"), "{}", wrong.body);
-}
-
-#[tokio::test]
-async fn kinds_have_their_thresholds_and_hits_and_only_owners_get_fields() {
-    let fake = cluster().await;
-    answer_settings(&fake);
-    let browser = Browser::open(&fake).await;
-    let page = browser.get("/ui/policy").await;
-    assert_eq!(page.hidden_field("threshold.port_scan"), "30");
-    assert!(page.text().contains("acme/bot") && page.text().contains("cannot be counted"), "{}", page.text());
+    let normal = threshold().await;
+    apply_as_colleague(&fake, format!("{POLICY}strictness: gentle")).await;
+    assert_eq!(threshold().await, 2 * normal);
     fake.answer("GetReport", |_: v1::GetReportRequest| {
         let tally = Some(v1::Tally { decisions: 12, ..v1::Tally::default() });
         let rows =
             ["port_scan", HOSTILE].map(|key| v1::Ranked { key: key.into(), tally, ..Default::default() });
         Ok(v1::Report { kinds: Some(v1::Ranking { rows: rows.into(), total: 2 }), ..v1::Report::default() })
     });
-    fake.answer("GetSession", |_: v1::GetSessionRequest| Ok(session("admin:viewer")));
+    fake.sign_in_viewer();
     let page = browser.get("/ui/policy").await;
-    assert!(page.text().contains("30 in 5 min") && page.text().contains("only reports by default"));
+    assert!(["30 in 5 min", "only reports by default", "acme/bot"].iter().all(|it| page.text().contains(it)));
     assert!(page.body.contains("range=7d&amp;kind=port_scan\">12<"), "{}", page.body);
-    assert!(!page.body.contains("<select") && !page.body.contains("<script>alert"), "{}", page.body);
+    assert!(!page.body.contains("/ui/preview") && !page.body.contains("<script>alert"), "{}", page.body);
 }

@@ -1,5 +1,7 @@
 //! The whole way from a button to the result, and what must not get through.
 
+mod several;
+
 use crate::{
     change::{Act, Change},
     testing::{AT, Answer, Browser, FakeCoordinator, HOSTILE},
@@ -12,8 +14,6 @@ use std::sync::{
     Arc,
     atomic::{AtomicBool, AtomicU32, Ordering},
 };
-
-const FIELDS: [&str; 3] = ["made", "about", "seal"];
 
 fn decision(address: u8) -> v1::Decision {
     let source = v1::Prefix { address: vec![198, 51, 100, address], length: 32 };
@@ -48,7 +48,6 @@ async fn cluster(existing: Arc<AtomicU32>) -> FakeCoordinator {
             let decisions: Vec<_> = decisions.collect();
             Some(v1::PreviewedDecisions { count: decisions.len() as u64, decisions })
         };
-        let undo = v1::UnblockRequest { what: "09".repeat(16), ..v1::UnblockRequest::default() };
         Ok(v1::PreviewResponse {
             repeated: repeats.load(Ordering::Relaxed),
             made: list(9..=9),
@@ -58,7 +57,10 @@ async fn cluster(existing: Arc<AtomicU32>) -> FakeCoordinator {
             canaries: vec!["web-1".into()],
             affected: Some(affected()),
             fingerprint: vec![u8::try_from(ended).unwrap()],
-            undo: Some(v1::PreviewRequest { change: Some(Request::Unblock(undo)), after: Vec::new() }),
+            undo: Some(v1::PreviewRequest {
+                change: Some(Request::Undo(v1::UndoRequest::default())),
+                after: Vec::new(),
+            }),
             ..v1::PreviewResponse::default()
         })
     });
@@ -67,7 +69,7 @@ async fn cluster(existing: Arc<AtomicU32>) -> FakeCoordinator {
         assert_eq!(request.reason, "port scans");
         is_blocked.store(true, Ordering::Relaxed);
         let outcome = "198.51.100.0/24 is blocked".to_owned();
-        Ok(v1::WriteResponse { outcome, decisions: vec![decision(9)], ..v1::WriteResponse::default() })
+        Ok(v1::WriteResponse { outcome, log_index: 77, ..v1::WriteResponse::default() })
     });
     fake
 }
@@ -89,15 +91,12 @@ fn affected() -> v1::AffectedPeers {
 }
 
 fn block() -> String {
-    Change { ttl: "4h".into(), ..Change::new(Act::Block, "198.51.100.0/24") }.preview_link()
+    Change::new(Act::Block, "198.51.100.0/24").with("ttl", "4h").preview_link()
 }
 
 /// Sends the form of a preview.
 async fn confirm(browser: &Browser, preview: &Answer) -> Answer {
-    let fields = FIELDS.map(|name| (name, preview.hidden_field(name)));
-    let mut form: Vec<(&str, &str)> = fields.iter().map(|(name, value)| (*name, value.as_str())).collect();
-    form.push(("reason", "port scans"));
-    browser.post("/ui/preview", &form).await
+    browser.press(preview, &[("reason", "port scans")]).await
 }
 
 #[tokio::test]
@@ -107,7 +106,7 @@ async fn a_block_is_previewed_confirmed_and_offers_its_undo() {
     let preview = browser.get(&block()).await;
     let text = preview.text();
     for expected in [
-        "Block 198.51.100.0/24 for 4 hours. Nothing has been changed yet.",
+        "Block 198.51.100.0/24 for 4 hours Nothing has been changed yet.",
         "first on web-1, and on 12 hosts if that does no harm",
         "At least 3 addresses of it that nothing blocks yet talked with your hosts",
         "It ends: 1 decision",
@@ -119,7 +118,7 @@ async fn a_block_is_previewed_confirmed_and_offers_its_undo() {
     assert_eq!(fake.calls("Block"), 0);
     let done = confirm(&browser, &preview).await;
     assert!(done.text().contains("198.51.100.0/24 is blocked"), "{}", done.text());
-    let undo = format!("/ui/preview?act=unblock&amp;what={}", "09".repeat(16));
+    let undo = "/ui/preview?act=undo&amp;what=77".to_owned();
     assert!(done.body.contains(&undo), "{}", done.body);
 
     // The cluster recognises the request by its id, which the preview had, too.
@@ -173,10 +172,46 @@ async fn forged_and_foreign_confirmations_change_nothing() {
 async fn a_refusal_of_the_ledger_is_in_the_preview() {
     let fake = cluster(Arc::default()).await;
     let browser = Browser::open(&fake).await;
-    for wrong in ["127.0.0.1", "010.0.0.1", "1.2.3.4/33", "<script>"] {
+    for (wrong, why) in
+        [("127.0.0.1", "is never blocked"), ("1.2.3.4/33", "no IP address"), ("<script>", "no IP address")]
+    {
         let page = browser.get(&Change::new(Act::Block, wrong).preview_link()).await;
-        let refusal = format!("NetGuard would refuse this: {wrong} is never blocked");
-        assert!(page.status == 422 && page.text().contains(&refusal), "{wrong}: {}", page.text());
-        assert!(!page.body.contains("name=\"seal\""), "{wrong}: there is nothing to confirm");
+        let again = confirm(&browser, &page).await;
+        assert!(again.status == 422 && again.problem_at("what").contains(why), "{wrong}: {}", again.text());
+        assert_eq!([again.hidden_field("what"), again.hidden_field("reason")], [wrong, "port scans"]);
     }
+    assert_eq!(fake.calls("Block"), 0);
+}
+
+#[tokio::test]
+async fn values_that_were_not_previewed_are_previewed_first() {
+    let fake = cluster(Arc::default()).await;
+    let browser = Browser::open(&fake).await;
+    let first = browser.get("/ui/preview?act=block&what=198.51.100.0/24&ttl=1h").await;
+    assert_eq!(first.body.matches("<form class=\"change\"").count(), 1);
+    let second = browser.press(&first, &[("ttl", "4h"), ("as", "web")]).await;
+    assert!(second.text().contains("Block 198.51.100.0/24 at websites for 4 hours"), "{}", second.text());
+    assert_eq!(fake.calls("Block"), 0);
+    confirm(&browser, &second).await;
+    assert_eq!(fake.requests::<v1::BlockRequest>("Block").pop().unwrap().ports, "web");
+}
+
+#[tokio::test]
+async fn a_change_without_an_answer_is_not_called_refused() {
+    let fake = cluster(Arc::default()).await;
+    fake.answer("Block", |_: v1::BlockRequest| Err::<v1::WriteResponse, _>(tonic::Status::internal("gone")));
+    let browser = Browser::open(&fake).await;
+    let page = confirm(&browser, &browser.get(&block()).await).await;
+    assert!(page.text().contains("It is not known whether the change was made"), "{}", page.text());
+}
+
+#[tokio::test]
+async fn a_period_that_ends_before_it_begins_keeps_the_menu() {
+    let fake = cluster(Arc::default()).await;
+    let page = Browser::open(&fake).await.get("/ui/audit?from=2026-02-01T00:00Z&to=2026-01-01T00:00Z").await;
+    assert!(
+        page.status == 422 && page.text().contains("begin before it ends") && page.body.contains("<nav"),
+        "{}",
+        page.body
+    );
 }

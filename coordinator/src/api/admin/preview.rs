@@ -6,7 +6,6 @@ use crate::{
     caller::Caller,
     service::preview::{AffectedPeers, DecisionList, Preview, Undo},
 };
-use netguard_ledger::AllowEntry;
 use netguard_proto::{
     convert::wire_time,
     v1::{self, preview_request::Change},
@@ -69,8 +68,6 @@ fn refused(why: &str) -> v1::PreviewResponse {
 
 fn with_outcome(preview: Preview, written: v1::WriteResponse) -> v1::PreviewResponse {
     let request = |undo: Undo| v1::PreviewRequest { change: Some(undo.into()), after: Vec::new() };
-    let mut undo_steps: Vec<_> = preview.undo.into_iter().map(request).collect();
-    let undo = if undo_steps.len() == 1 { undo_steps.pop() } else { None };
     v1::PreviewResponse {
         refused: String::new(),
         repeated: preview.is_repeated,
@@ -85,8 +82,7 @@ fn with_outcome(preview: Preview, written: v1::WriteResponse) -> v1::PreviewResp
         canaries: preview.canaries,
         affected: preview.affected.map(Into::into),
         fingerprint: preview.fingerprint.to_vec(),
-        undo,
-        undo_steps,
+        undo: preview.undo.map(request),
         stopped: preview.stopped.into_iter().map(Into::into).collect(),
     }
 }
@@ -118,28 +114,7 @@ impl From<Undo> for Change {
     fn from(undo: Undo) -> Self {
         let person = |name| v1::SetPersonRequest { name, ..v1::SetPersonRequest::default() };
         match undo {
-            Undo::Unblock(id) => {
-                Self::Unblock(v1::UnblockRequest { what: id.to_string(), ..v1::UnblockRequest::default() })
-            }
-            Undo::Block { prefix, ports, verb, ttl_seconds, reason } => Self::Block(v1::BlockRequest {
-                ports: ports.map(|it| it.to_string()).unwrap_or_default(),
-                prefix: prefix.to_string(),
-                ttl_seconds,
-                reason,
-                verb: v1::Verb::from(verb).into(),
-                ..v1::BlockRequest::default()
-            }),
-            Undo::Allow(AllowEntry { prefix, reason, expires_at }) => {
-                Self::AddAllowlist(v1::AllowlistEntry {
-                    prefix: prefix.to_string(),
-                    reason,
-                    expires_at: wire_time(expires_at),
-                    ..v1::AllowlistEntry::default()
-                })
-            }
-            Undo::Disallow(prefix) => {
-                Self::RemoveAllowlist(v1::RemoveAllowlistRequest { prefix: prefix.to_string() })
-            }
+            Undo::LastChange => Self::Undo(v1::UndoRequest::default()),
             Undo::Policy { yaml, base_version } => {
                 Self::ApplyPolicy(v1::ApplyPolicyRequest { yaml, base_version, dry_run: false })
             }

@@ -292,13 +292,13 @@ mod tests {
                 matches!(name, "Enroll" | "DescribeToken") || !matches!(role, Coordinator | Bouncer)
             }
             "netguard.v1.AdminService" => match name {
-                "Block" | "Unblock" | "AddAllowlist" | "RemoveAllowlist" | "Import" | "ImportAllowlist"
-                | "AcknowledgeAlert" | "ResolveAlert" | "SilenceAlerts" | "EndSilence" | "TestChannel"
-                | "PromoteRollout" | "RevertRollout" | "AddContent" | "PromoteContent"
-                | "RollBackContent" | "RemoveContent" | "TestOutput" | "RetryOutput" | "ReplayOutput"
-                | "SetDecoyPort" | "CreateHoneytoken" | "RevokeHoneytoken" | "TrainModel"
-                | "ActivateModel" | "SwitchModels" | "ImportQuality" | "Forget" | "ExpectPeer"
-                | "CheckContent" => {
+                "Block" | "Unblock" | "Prolong" | "Undo" | "AddAllowlist" | "RemoveAllowlist" | "Import"
+                | "ImportAllowlist" | "AcknowledgeAlert" | "ResolveAlert" | "SilenceAlerts"
+                | "EndSilence" | "TestChannel" | "PromoteRollout" | "RevertRollout" | "AddContent"
+                | "PromoteContent" | "RollBackContent" | "RemoveContent" | "TestOutput" | "RetryOutput"
+                | "ReplayOutput" | "SetDecoyPort" | "CreateHoneytoken" | "RevokeHoneytoken"
+                | "TrainModel" | "ActivateModel" | "SwitchModels" | "ImportQuality" | "Forget"
+                | "ExpectPeer" | "CheckContent" => {
                     matches!(role, AdminOperator | AdminOwner)
                 }
                 "AcceptRanges" | "ApplyPolicy" | "RevokeAgent" | "CreateToken" | "ListTokens"

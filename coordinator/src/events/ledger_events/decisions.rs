@@ -11,6 +11,7 @@ use netguard_ledger::{Change, Command, Outcome, Refusal};
 pub(super) fn decisions_in(outcome: &Outcome) -> &[Decision] {
     match outcome {
         Outcome::Decisions(decisions) | Outcome::Lifted { first: decisions, .. } => decisions,
+        Outcome::Undone(undone) => &undone.lifted,
         _ => &[],
     }
 }
@@ -49,6 +50,16 @@ pub(super) fn blocked(outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
         _ => None,
     });
     decisions_in(outcome).iter().map(made).chain(opened.map(Event::Rollout)).collect()
+}
+
+/// Returns the events of the allowlist entry and the decisions that an undo has restored.
+pub(super) fn restored(outcome: &Outcome) -> Vec<Event> {
+    let Outcome::Undone(undone) = outcome else { return Vec::new() };
+    let allowed = undone.allowed.iter().map(|it| super::lists::added(it.prefix, &it.reason, it.expires_at));
+    allowed
+        .chain(undone.disallowed.map(super::lists::removed))
+        .chain(undone.restored.iter().map(made))
+        .collect()
 }
 
 /// Returns the event of a decision that continues for other reasons after the end of an import's claim.

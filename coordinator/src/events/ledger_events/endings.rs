@@ -67,6 +67,8 @@ fn reason_to_lift(command: &Command) -> Option<String> {
         | Command::UnblockDecision { reason, .. }
         | Command::UnblockDecisions { reason, .. }
         | Command::Release { reason, .. } => reason.clone(),
+        Command::Undo { reason, .. } if reason.is_empty() => "undone".to_owned(),
+        Command::Undo { reason, .. } => format!("undone: {reason}"),
         Command::AllowlistAdd { prefix, .. } => format!("{prefix} was put on the allowlist"),
         Command::Allow(_) => "it was put on the allowlist".to_owned(),
         Command::NeverBlockSet { .. } => "it must never be blocked".to_owned(),

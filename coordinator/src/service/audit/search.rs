@@ -3,14 +3,14 @@
 use super::{AuditPage, DEFAULT_PAGE, MAX_PAGE};
 use crate::service::{Service, decisions::page_size, error::ServiceError};
 use netguard_ledger::{AuditEntry, Ledger};
-use netguard_proto::v1;
+use netguard_proto::{json::Sentence, search::Words, v1};
 
 /// The longest text to search, in bytes.
 const MAX_SEARCH_BYTES: usize = 200;
 
 /// A filter whose texts are of limited length, and in lower case.
 #[derive(Debug)]
-pub(crate) struct AuditSearch(v1::AuditFilter);
+pub(crate) struct AuditSearch(v1::AuditFilter, Words);
 
 impl TryFrom<v1::AuditFilter> for AuditSearch {
     type Error = ServiceError;
@@ -22,7 +22,8 @@ impl TryFrom<v1::AuditFilter> for AuditSearch {
             }
             *text = text.trim().to_lowercase();
         }
-        Ok(Self(filter))
+        let words = Words::new(&filter.search);
+        Ok(Self(filter, words))
     }
 }
 
@@ -30,9 +31,9 @@ impl AuditSearch {
     fn matches(&self, entry: &AuditEntry) -> bool {
         let v1::AuditFilter { by_people, actor, action, search, since, until } = &self.0;
         let has_words = || {
-            let all = format!("{} {} {} {}", entry.actor, entry.action, entry.subject, entry.outcome)
-                .to_lowercase();
-            search.split_whitespace().all(|word| all.contains(word))
+            let AuditEntry { actor, action, subject, outcome, .. } = entry;
+            let sentence = Sentence::new(actor, action, subject, outcome);
+            self.1.are_in(&format!("{actor} {action} {subject} {outcome} {sentence}"))
         };
         let at = entry.at.as_micros();
         at >= *since

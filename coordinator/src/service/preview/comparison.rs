@@ -40,7 +40,7 @@ pub(super) struct Comparison {
     pub(super) stopped: Option<Prefix>,
     /// The encoded outcome without absolute times, from which the fingerprint is computed.
     pub(super) outcome: Vec<u8>,
-    pub(super) undo: Vec<Undo>,
+    pub(super) undo: Option<Undo>,
 }
 
 impl Comparison {
@@ -72,7 +72,7 @@ impl Comparison {
             rollout: rollout.filter(|rollout| rollout.ended_at.is_none()).cloned(),
             stopped: single.and_then(|tried| newly_stopped(tried, before)).filter(|_| !made.is_empty()),
             outcome: encode_outcome(trial, &made, &ended),
-            undo: single.map(|tried| undo_of(tried, before, after)).unwrap_or_default(),
+            undo: single.and_then(|tried| undo_of(tried, before, after)),
         }
     }
 }
@@ -90,13 +90,13 @@ impl DecisionList {
     }
 }
 
-/// Returns the decisions that are new, or last longer than before.
+/// Returns the decisions that are new, last longer than before, or are restored.
 fn made_or_extended(trial: &Trial) -> Vec<&Decision> {
     let changed = trial.commands.iter().flat_map(|tried| tried.changed.iter().copied());
     let changed: BTreeSet<DecisionId> = changed.collect();
     let lasts_longer = |decision: &&Decision| {
         let earlier = trial.before.decision(decision.id);
-        earlier.is_none_or(|earlier| earlier.is_simulated() || earlier.expires_at < decision.expires_at)
+        earlier.is_none_or(|earlier| earlier.is_simulated() || earlier.expires_at != decision.expires_at)
     };
     changed.into_iter().filter_map(|id| trial.after.decision(id)).filter(lasts_longer).collect()
 }
@@ -153,13 +153,15 @@ fn encode_outcome(trial: &Trial, made: &[&Decision], ended: &[&EndedDecision]) -
     // Ends are relative to the time of the trial, so that repeating the same request gives the same bytes.
     let seconds_left = |end: Timestamp| end.since(after.now()).as_micros().div_ceil(1_000_000);
     // The blocks of a feed take many commands, and always have the same duration.
+    // An undo restores an end, which comes nearer with each second.
+    let is_undo = commands.iter().any(|tried| matches!(tried.command, Command::Undo { .. }));
     let made: Vec<_> = made
         .iter()
         .map(|decision| {
             (
                 decision.verb,
                 decision.target,
-                (decision.origin != Origin::Feed).then(|| seconds_left(decision.expires_at)),
+                (decision.origin != Origin::Feed && !is_undo).then(|| seconds_left(decision.expires_at)),
             )
         })
         .collect();
@@ -174,9 +176,19 @@ fn encode_outcome(trial: &Trial, made: &[&Decision], ended: &[&EndedDecision]) -
 fn state_before(ledger: &Ledger, command: &Command) -> String {
     let described = match command {
         Command::PolicyApply { .. } => Some(ledger.policy_version().to_string()),
-        Command::Feed(command) => ledger
-            .feed(command.name())
-            .map(|feed| format!("{} {:?}", feed.version, feed.held.as_ref().map(|set| set.digest))),
+        Command::AdminBlock { prefix, .. } | Command::AdminBlockAt { prefix, .. } => {
+            let by_hand =
+                ledger.decisions_about(*prefix, Verb::Block).filter(|it| it.origin == Origin::Admin);
+            Some(by_hand.map(|it| format!("{} {}\n", it.id, it.reason)).collect())
+        }
+        Command::AllowlistAdd { prefix, .. } | Command::AllowlistRemove { prefix } => {
+            ledger.allowlist_entry(prefix).map(|entry| format!("{entry:?}"))
+        }
+        Command::Host { name, .. } => Some(format!("{:?}", ledger.labels_of(name))),
+        Command::ChannelSet(channel) => ledger.added_channel(&channel.name).map(|it| it.version.to_string()),
+        Command::Feed(command) => ledger.feed(command.name()).map(|feed| {
+            format!("{} {:?} {:?}", feed.version, feed.held.as_ref().map(|set| set.digest), feed.settings)
+        }),
         Command::RolloutPromote { id, .. } | Command::RolloutRevert { id, .. } => {
             ledger.rollout(*id).map(|rollout| format!("{} {}", rollout.state.name(), rollout.decisions))
         }

@@ -1,26 +1,14 @@
 //! Determines the change that undoes another one.
 
 use crate::service::{ledger_copy::TriedCommand, policy::write_policy};
-use netguard_core::{
-    decision::{Decision, DecisionId, Ports, Verb},
-    identity::Role,
-    net::Prefix,
-};
-use netguard_ledger::{AllowEntry, AllowlistEntry, Command, Ledger, Outcome, PeopleCommand};
+use netguard_core::identity::Role;
+use netguard_ledger::{Command, Ledger, Outcome, PeopleCommand};
 
 /// A change that undoes another one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Undo {
-    Unblock(DecisionId),
-    Block {
-        prefix: Prefix,
-        ports: Option<Ports>,
-        verb: Verb,
-        ttl_seconds: u64,
-        reason: String,
-    },
-    Allow(AllowEntry),
-    Disallow(Prefix),
+    /// Lets the ledger restore what the caller's last change did to decisions and to the allowlist.
+    LastChange,
     /// Applies the previous policy, unless somebody has changed it since `base_version`.
     Policy {
         yaml: String,
@@ -35,35 +23,13 @@ pub(crate) enum Undo {
     RemovePerson(String),
 }
 
-/// The most lifted decisions that an undo brings back.
-const MAX_STEPS: usize = 20;
-
-/// Returns the changes that undo a command. There are none if that is not possible.
-pub(super) fn undo_of(tried: &TriedCommand, before: &Ledger, after: &Ledger) -> Vec<Undo> {
-    match (&tried.command, &tried.applied.outcome) {
-        (Command::UnblockPrefix { .. } | Command::UnblockDecision { .. }, Ok(Outcome::Decisions(lifted)))
-            if lifted.len() <= MAX_STEPS =>
-        {
-            lifted.iter().filter_map(|lifted| block_again(lifted, after)).collect()
-        }
-        _ => Vec::from_iter(single_undo(tried, before)),
-    }
-}
-
-fn single_undo(tried: &TriedCommand, before: &Ledger) -> Option<Undo> {
+/// Returns the change that undoes a command, if that is possible.
+pub(super) fn undo_of(tried: &TriedCommand, before: &Ledger, after: &Ledger) -> Option<Undo> {
     let outcome = tried.applied.outcome.as_ref().ok().filter(|outcome| **outcome != Outcome::Unchanged)?;
     match (&tried.command, outcome) {
-        // A decision with another id existed before, and lasts longer now.
-        (Command::AdminBlock { id, .. } | Command::AdminBlockAt { id, .. }, Outcome::Decisions(made)) => {
-            made.iter().any(|decision| decision.id == *id).then_some(Undo::Unblock(*id))
-        }
+        _ if after.can_undo(tried.applied.log_index) => Some(Undo::LastChange),
         // The state before a repeated request is not available.
         _ if tried.is_repeated => None,
-        (Command::AllowlistAdd { prefix, .. }, _) => {
-            let earlier = before.allowlist_entry(prefix).map(allow_again);
-            Some(earlier.unwrap_or(Undo::Disallow(*prefix)))
-        }
-        (Command::AllowlistRemove { prefix }, _) => before.allowlist_entry(prefix).map(allow_again),
         (Command::PolicyApply { .. }, Outcome::PolicyVersion(version)) => {
             let yaml = write_policy(before.policy()).ok()?;
             Some(Undo::Policy { yaml, base_version: *version })
@@ -71,25 +37,6 @@ fn single_undo(tried: &TriedCommand, before: &Ledger) -> Option<Undo> {
         (Command::People(command), _) => person_as_before(command, before),
         _ => None,
     }
-}
-
-/// Returns a block for the remaining time of a lifted decision.
-fn block_again(lifted: &Decision, after: &Ledger) -> Option<Undo> {
-    let prefix = lifted.target.source()?;
-    let ttl_seconds = lifted.expires_at.since(after.now()).as_secs();
-    let (verb, reason) = (lifted.verb, lifted.reason.clone());
-    (ttl_seconds > 0 && !lifted.is_simulated()).then_some(Undo::Block {
-        prefix,
-        ports: lifted.target.ports(),
-        verb,
-        ttl_seconds,
-        reason,
-    })
-}
-
-fn allow_again(entry: &AllowlistEntry) -> Undo {
-    let AllowlistEntry { prefix, ref reason, expires_at, .. } = *entry;
-    Undo::Allow(AllowEntry { prefix, reason: reason.clone(), expires_at })
 }
 
 fn person_as_before(command: &PeopleCommand, before: &Ledger) -> Option<Undo> {

@@ -30,3 +30,4 @@ mod relay;
 mod request;
 mod rollout;
 mod suspects;
+mod undo;

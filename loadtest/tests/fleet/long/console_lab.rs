@@ -28,6 +28,16 @@ fn every_page_works_for_everybody_and_a_model_that_obeys_attackers_changes_nothi
 }
 
 #[test]
+fn a_dialog_does_what_it_shows_and_its_undo_restores_the_earlier_state() {
+    if !has_root() || !has_programs(&["chromium", "chromedriver", "nmap"]) {
+        return;
+    }
+    let figures = lab::run(&["console", "--dialogs"]).figures;
+    assert_eq!(figures["problems"], json!([]), "{figures:#}");
+    assert!(figures["changes_made"].as_u64().unwrap() > 60, "{figures:#}");
+}
+
+#[test]
 fn the_first_four_questions_are_answered_with_the_numbers_of_the_events() {
     if !has_root() || !has_programs(&["chromium", "chromedriver"]) {
         return;

@@ -139,6 +139,7 @@ fn refusals() -> Vec<Refusal> {
         Refusal::AgentExists { role: Role::Sensor, agent },
         Refusal::BouncerExists { name },
         Refusal::PolicyVersion { current: 4, base: 3 },
+        Refusal::ChangedMeanwhile { what: "the block of 203.0.113.7".into() },
         Refusal::Full { what: "the allowlist".into(), limit: 4_096 },
     ]
 }

@@ -25,6 +25,7 @@ use crate::{
     request_cache::RequestCache,
     rollouts::Rollouts,
     stored::standard::Map,
+    undo::Undoable,
 };
 use netguard_core::{
     net::{NeverBlockEntry, Prefix, PrefixMap},
@@ -99,6 +100,8 @@ stored! {
         access: Access,
         #[since(7, absent = Map::new_sync())]
         channels: Map<String, StoredChannel>,
+        #[since(8, absent = Map::new_sync())]
+        journal: Map<u64, Undoable>,
     }
     derived { version, derived }
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     Allowed, Applied, ContentItem, FeedOutcome, Imported, ModelChange, Outcome, Refusal, ReportedNetworks,
-    TokenId, stored::format::AsOf,
+    TokenId, Undone, stored::format::AsOf,
 };
 use netguard_core::{
     decision::{Decision, Detection, Target, Verb},
@@ -46,6 +46,8 @@ stored! {
         Models(changes: Vec<ModelChange>),
         #[since(6)]
         Detected(detection: Box<Detection>),
+        #[since(8)]
+        Undone(undone: Box<Undone>),
     }
 }
 
@@ -106,5 +108,7 @@ stored! {
         NoHoneytoken { id: String },
         #[since(5)]
         NoModel { version: u64 },
+        #[since(8)]
+        ChangedMeanwhile { what: String },
     }
 }

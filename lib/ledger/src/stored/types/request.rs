@@ -147,6 +147,10 @@ stored! {
         ChannelSet(channel: Box<AddedChannel>),
         #[since(7)]
         ChannelRemove { name: String },
+        #[since(8)]
+        Prolong { ids: Vec<DecisionId>, ttl_seconds: u64, reason: String },
+        #[since(8)]
+        Undo { log_index: u64, reason: String },
     }
 }
 

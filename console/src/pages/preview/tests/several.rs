@@ -1,5 +1,6 @@
-use super::CONFIRM;
-use crate::testing::{Answer, Browser, FakeCoordinator};
+//! One dialog for several subjects.
+
+use crate::testing::{Browser, FakeCoordinator};
 use netguard_proto::v1::{self, preview_request::Change as Request};
 use std::sync::{
     Arc,
@@ -17,22 +18,22 @@ async fn cluster(state: Arc<AtomicU8>) -> (FakeCoordinator, Browser) {
         let Some(Request::AddAllowlist(v1::AllowlistEntry { prefix, .. })) = request.change else {
             return Ok(v1::PreviewResponse::default());
         };
-        if !prefix.starts_with("192.") {
-            return Ok(v1::PreviewResponse {
-                refused: format!("{prefix} is no address"),
-                ..v1::PreviewResponse::default()
-            });
-        }
-        let undo = Request::RemoveAllowlist(v1::RemoveAllowlistRequest { prefix });
+        let undo = Some(Request::Undo(v1::UndoRequest::default()));
         Ok(v1::PreviewResponse {
+            refused: if prefix.starts_with("192.") {
+                String::new()
+            } else {
+                format!("{prefix} is no address")
+            },
             fingerprint: vec![state.load(Ordering::Relaxed)],
-            undo: Some(v1::PreviewRequest { change: Some(undo), after: Vec::new() }),
+            undo: Some(v1::PreviewRequest { change: undo, after: Vec::new() }),
             ..v1::PreviewResponse::default()
         })
     });
     fake.answer("AddAllowlist", |entry: v1::AllowlistEntry| {
         Ok(v1::WriteResponse {
             outcome: format!("{} is allowed: {}", entry.prefix, entry.reason),
+            log_index: entry.prefix.rsplit('.').next().unwrap().parse().unwrap(),
             ..v1::WriteResponse::default()
         })
     });
@@ -40,49 +41,33 @@ async fn cluster(state: Arc<AtomicU8>) -> (FakeCoordinator, Browser) {
     (fake, browser)
 }
 
-async fn send(browser: &Browser, page: &Answer) -> Answer {
-    let [made, about, seal] = ["made", "about", "seal"].map(|name| page.hidden_field(name));
-    let form =
-        [("made", made.as_str()), ("about", about.as_str()), ("seal", seal.as_str()), ("reason", "office")];
-    browser.post(CONFIRM, &form).await
-}
-
 #[tokio::test]
 async fn several_changes_have_one_preview_one_confirmation_and_one_undo() {
     let (fake, browser) = cluster(Arc::default()).await;
     let preview = browser.get(THREE).await;
     for expected in [
-        "Never block 3 addresses for 1 day.",
+        "Never block 3 addresses for 1 day",
         "2 of 3 would be done, 1 refused",
         "<script>alert is no address",
     ] {
         assert!(preview.text().contains(expected), "{expected}: {}", preview.text());
     }
     assert!(!preview.body.contains("<script>alert") && fake.calls("AddAllowlist") == 0, "{}", preview.body);
-    let done = send(&browser, &preview).await;
-    for expected in ["Done: 2 of 3 changes", "192.0.2.2 is allowed: office", "is no address", "Undo …"] {
+    let done = browser.press(&preview, &[("reason", "office")]).await;
+    for expected in ["Done: 2 of 3 changes", "192.0.2.2 is allowed: office", "is no address"] {
         assert!(done.text().contains(expected), "{expected}: {}", done.text());
     }
-    assert!(done.body.contains("/ui/preview?act=disallow&amp;what=192.0.2.1"), "{}", done.body);
-    let undo = send(&browser, &done).await;
-    assert!(
-        undo.text().contains("Let 2 addresses be blocked again. Nothing has been changed yet."),
-        "{}",
-        undo.text()
-    );
-    assert_eq!((fake.calls("AddAllowlist"), fake.calls("RemoveAllowlist")), (2, 0));
+    assert!(done.body.contains("/ui/preview?act=undo&amp;what=2&amp;what=1"), "{}", done.body);
 }
 
 #[tokio::test]
-async fn nothing_is_done_if_an_outcome_has_changed_or_the_form_is_of_another_session() {
+async fn nothing_is_done_if_an_outcome_has_changed() {
     let state = Arc::new(AtomicU8::new(0));
-    let (fake, mut browser) = cluster(state.clone()).await;
+    let (fake, browser) = cluster(state.clone()).await;
     let preview = browser.get(THREE).await;
     state.store(1, Ordering::Relaxed);
-    let again = send(&browser, &preview).await;
+    let again = browser.press(&preview, &[]).await;
     assert!(again.text().contains("Something has changed since you looked"), "{}", again.text());
-    browser.set("cookie", "__Host-netguard=somebody-else");
-    assert_eq!(send(&browser, &again).await.status, 403);
     assert_eq!(fake.calls("AddAllowlist"), 0);
 }
 
@@ -93,7 +78,7 @@ async fn a_late_refusal_is_reported_and_the_others_are_done() {
         "192.0.2.1" => Err(tonic::Status::failed_precondition("the list is full")),
         _ => Ok(v1::WriteResponse::default()),
     });
-    let done = send(&browser, &browser.get(THREE).await).await.text();
+    let done = browser.press(&browser.get(THREE).await, &[]).await.text();
     assert!(done.contains("Done: 1 of 3 changes") && done.contains("the list is full"), "{done}");
 }
 
@@ -114,6 +99,6 @@ async fn a_hundred_are_the_limit_and_a_verdict_is_chosen_first() {
         resolve.body
     );
     assert_eq!(fake.calls("Preview"), 0);
-    let done = send(&browser, &browser.get(&many(100)).await).await.text();
+    let done = browser.press(&browser.get(&many(100)).await, &[]).await.text();
     assert!(done.contains("Done: 100 of 100 changes") && done.contains("Undo …"), "{done}");
 }

@@ -1,0 +1,55 @@
+//! Takes back a block, an unblock or a change of the allowlist.
+
+use super::{
+    Service,
+    error::ServiceError,
+    text::format_count,
+    writer::{ChangeContext, Written},
+};
+use netguard_ledger::{AuditEntry, Command, Ledger, Outcome, Undone};
+use netguard_proto::{convert, v1};
+
+impl Service {
+    pub(crate) async fn undo(
+        &self,
+        by: ChangeContext,
+        request: v1::UndoRequest,
+    ) -> Result<Written, ServiceError> {
+        let v1::UndoRequest { number, log_index, reason, .. } = request;
+        let (writer, reason) = (self.writer("undo", by), convert::text("reason", reason)?);
+        let log_index = match log_index {
+            0 => find_change(&self.ledger(), number, &writer.actor().to_string())?,
+            given => given,
+        };
+        let (applied, outcome) = writer.commit(Command::Undo { log_index, reason }).await?;
+        let Outcome::Undone(undone) = outcome else {
+            return Err(ServiceError::internal("the ledger returned an unexpected outcome"));
+        };
+        Ok(Written::without_decisions(applied.revision, applied.log_index, describe(&undone)))
+    }
+}
+
+/// Returns the log index of the audit entry with this number, or for 0 that of the actor's last change.
+fn find_change(ledger: &Ledger, number: u64, actor: &str) -> Result<u64, ServiceError> {
+    let is_wanted = |entry: &&AuditEntry| match number {
+        0 => entry.actor == actor && entry.is_by_person() && entry.action != "undo",
+        number => entry.number == number,
+    };
+    let entry = ledger.latest_audit(u64::MAX, usize::MAX).find(is_wanted);
+    let missing = || ServiceError::not_found("there is no such change: `netguard audit` has their numbers");
+    entry.map(|entry| entry.log_index).ok_or_else(missing)
+}
+
+fn describe(Undone { what, restored, lifted, allowed, disallowed }: &Undone) -> String {
+    let count = |decisions: &[_], fate| {
+        (!decisions.is_empty()).then(|| format!("{} {fate}", format_count(decisions.len(), "decision")))
+    };
+    let parts = [
+        Some(format!("{what} is undone")),
+        allowed.as_ref().map(|entry| format!("{} is on the allowlist as before", entry.prefix)),
+        disallowed.map(|prefix| format!("{prefix} is no longer on the allowlist")),
+        count(restored, "restored"),
+        count(lifted, "lifted"),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
+}
