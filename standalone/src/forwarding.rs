@@ -35,7 +35,7 @@ const TASKS: [(&str, &str); 6] = [
 /// What only the help with all commands lists.
 const FURTHER: [(&str, &str); 3] = [
     ("Look closer", "watch detections flows campaigns capture quality"),
-    ("Rare tasks", "export bouncers forget ca logout completions snapshot"),
+    ("Rare tasks", "prolong undo export bouncers forget ca logout completions snapshot"),
     ("Single roles", "sensors responders relays consoles agents"),
 ];
 const ROLE_PROGRAMS: &str = "This file also contains the program of each role: see `netguard sensor --help`, and likewise with \

@@ -151,6 +151,7 @@ fn describe_peers(peers: &AffectedPeers) -> String {
         return format!("It would stop nobody who communicated with your hosts, {since}{silent}");
     }
     let at_least = if peers.has_more { "at least " } else { "" };
+    let noun = if peers.addresses == 1 { "address" } else { "addresses" };
     let rows = peers.conversations.iter().map(|row| {
         [
             row.source.clone(),
@@ -162,7 +163,7 @@ fn describe_peers(peers: &AffectedPeers) -> String {
         ]
     });
     format!(
-        "It would stop {at_least}{} addresses that communicated with your hosts, {since}{silent}:\n{}",
+        "It would stop {at_least}{} {noun} that communicated with your hosts, {since}{silent}:\n{}",
         peers.addresses,
         table(["FROM", "TO", "SERVICE", "SEEN BY", "FLOWS", "BYTES"], rows)
     )

@@ -12,7 +12,7 @@ use netguard_proto::{
 #[derive(Debug, Default)]
 pub(crate) struct Known {
     pub(super) own_role: Option<Role>,
-    /// The role of the person whom the change is about.
+    /// The role of the person that the change is about.
     pub(super) role: String,
     pub(super) feed: Option<Feed>,
     pub(super) policies: Policies,

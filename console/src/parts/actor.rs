@@ -14,7 +14,7 @@ pub(crate) fn actor(name: &str) -> Html {
     }
 }
 
-/// Returns who did what to whom, and why. The target leads to its page.
+/// Returns a sentence with person, action, target and reason. The target leads to its page.
 pub(crate) fn activity(words: &Sentence) -> Html {
     let Sentence { person, before, target, after, about, reason } = words;
     let version = target.strip_prefix("version ").unwrap_or_default();

@@ -87,7 +87,12 @@ impl Service {
         let reason = convert::text("reason", reason)?;
         let command = match target.clone() {
             UnblockTarget::Sources(prefix) if exact => {
-                Command::UnblockDecisions { ids: decisions_about(&self.ledger(), prefix), reason }
+                let ids = decisions_about(&self.ledger(), prefix);
+                if ids.is_empty() {
+                    let error = ServiceError::not_found(format!("no decision is about exactly {prefix}"));
+                    return Err(not_found::name_covering_decision(error, &self.ledger(), prefix));
+                }
+                Command::UnblockDecisions { ids, reason }
             }
             UnblockTarget::Sources(prefix) => Command::UnblockPrefix { prefix, reason },
             UnblockTarget::ImportedClaim(id, imported_for) => Command::Release { id, imported_for, reason },

@@ -217,6 +217,8 @@ impl Service {
         });
         let mut ended: Vec<&EndedDecision> =
             ledger.ended_decisions().filter(|ended| target.matches(&ended.decision)).collect();
+        // An undo has restored these.
+        ended.retain(|ended| ledger.decision(ended.decision.id).is_none());
         ended.reverse();
         ended.truncate(MAX_ENDED);
         let long_ago = match target {

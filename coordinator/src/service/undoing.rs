@@ -29,15 +29,29 @@ impl Service {
     }
 }
 
-/// Returns the log index of the audit entry with this number, or for 0 that of the actor's last change.
+/// Returns the log index of the audit entry with this number, or for 0 that of the actor's last change that
+/// has had an effect and is not undone.
 fn find_change(ledger: &Ledger, number: u64, actor: &str) -> Result<u64, ServiceError> {
-    let is_wanted = |entry: &&AuditEntry| match number {
-        0 => entry.actor == actor && entry.is_by_person() && entry.action != "undo",
-        number => entry.number == number,
+    let mut entries = ledger.latest_audit(u64::MAX, usize::MAX);
+    let entry = if number == 0 {
+        let mut own =
+            entries.filter(|entry| entry.actor == actor && entry.is_by_person() && has_effect(entry));
+        let mut undos = 0_u32;
+        own.find(|entry| {
+            let is_undo = entry.action == "undo";
+            let is_undone = !is_undo && undos > 0 && !ledger.can_undo(entry.log_index);
+            undos = undos + u32::from(is_undo) - u32::from(is_undone);
+            !is_undo && !is_undone
+        })
+    } else {
+        entries.find(|entry| entry.number == number)
     };
-    let entry = ledger.latest_audit(u64::MAX, usize::MAX).find(is_wanted);
     let missing = || ServiceError::not_found("there is no such change: `netguard audit` has their numbers");
     entry.map(|entry| entry.log_index).ok_or_else(missing)
+}
+
+fn has_effect(entry: &AuditEntry) -> bool {
+    entry.outcome != "unchanged" && !entry.outcome.starts_with("refused")
 }
 
 fn describe(Undone { what, restored, lifted, allowed, disallowed }: &Undone) -> String {

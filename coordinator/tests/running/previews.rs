@@ -109,7 +109,7 @@ async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
             }),
         ),
         (MADE, Change::Undo(UndoRequest::default())),
-        (REFUSED, Change::Undo(UndoRequest::default())),
+        (REFUSED, Change::Undo(UndoRequest { number: 9_999, ..UndoRequest::default() })),
         (MADE, Change::Unblock(unblock())),
         (REFUSED, Change::Unblock(unblock())),
         (
@@ -376,6 +376,29 @@ async fn an_undo_restores_what_was_there() {
         carry_out(&mut owner, undo).await.unwrap();
         assert_eq!(state(&mut owner).await, before, "{change:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_undo_goes_one_change_back_and_skips_what_had_no_effect() {
+    let cluster = Cluster::start().await;
+    let mut owner = cluster.owner().await;
+    let prolong =
+        |ttl_seconds| ProlongRequest { what: "203.0.113.7".into(), ttl_seconds, ..Default::default() };
+    owner.block(block("203.0.113.7")).await.unwrap();
+    owner.prolong(prolong(604_800)).await.unwrap();
+    owner.prolong(prolong(60)).await.unwrap();
+    for exact in [false, true] {
+        owner
+            .unblock(UnblockRequest { what: "203.0.113.8".into(), exact, ..Default::default() })
+            .await
+            .unwrap_err();
+    }
+    for left in [1, 0] {
+        owner.undo(UndoRequest::default()).await.unwrap();
+        let listed = owner.list_decisions(ListDecisionsRequest::default()).await.unwrap().into_inner();
+        assert_eq!(listed.decisions.len(), left);
+    }
+    owner.undo(UndoRequest::default()).await.unwrap_err();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -9,8 +9,8 @@ use memchr::memmem;
 /// Methods of images, forms and `fetch` without the consent of the site, and that of the request for its consent.
 const METHODS: [&[u8]; 4] = [b"GET", b"HEAD", b"POST", b"OPTIONS"];
 /// Parts of the user agents, in lower case, of other programs that load what a page or a message names: browsers for
-/// terminals, the players and downloaders of phones, previews of links, and a CDN that replaces the user agent.
-const FOLLOWERS: [&str; 22] = [
+/// terminals, the players and downloaders of phones, checkers and previews of links, and a CDN that replaces the user agent.
+const FOLLOWERS: [&str; 30] = [
     "lynx/",
     "links",
     "w3m/",
@@ -27,6 +27,14 @@ const FOLLOWERS: [&str; 22] = [
     "telegrambot",
     "whatsapp",
     "mastodon/",
+    "akkoma",
+    "pleroma",
+    "misskey/",
+    "cfnetwork/",
+    "iframely/",
+    "lychee/",
+    "linkcheck",
+    "proxy",
     "synapse",
     "mattermost",
     "discourse",

@@ -12,8 +12,8 @@ use crate::compact_time::CompactTime;
 use allowance::Allowance;
 use netguard_core::{
     balance::{
-        Class, Counts, EXPLAINED_TRIES, Entry, FORGIVEN_A_DAY, FORGIVEN_A_DAY_AT_MAIL, MAX_ACCOUNTS,
-        NO_ACCOUNT, Tries,
+        Class, CommonName, Counts, EXPLAINED_TRIES, Entry, FORGIVEN_A_DAY, FORGIVEN_A_DAY_AT_MAIL,
+        MAX_ACCOUNTS, NO_ACCOUNT, Tries,
     },
     decision::{Ports, Proof},
     evidence::EvidenceRecord,
@@ -177,6 +177,14 @@ impl Balance {
         count = self.apply_allowance(class, count, at);
         if count == 0 {
             return;
+        }
+        // People try one name with and without its domain.
+        let is_charged = |line: &Line| {
+            line.class == Class::SharedName
+                && CommonName::of_object(line.object) == CommonName::of_object(object)
+        };
+        if class == Class::SharedName && self.lines.iter().any(is_charged) {
+            class = Class::Name;
         }
         let is_once = |class: Class| class.price().counts == Counts::Once;
         if is_once(class) {

@@ -162,6 +162,9 @@ pub(super) fn evaluate(
         propose(key, state, case, sensors, &assessment, signature)
     };
     if let Some(proposal) = &mut proposal {
+        // Further evidence never shortens the block that the limit for strangers has earned.
+        let outweighed = strict.iter().filter(|it| !alert && assessment.outweighs(it));
+        proposal.ttl = outweighed.map(|it| ttl_of(it, case.policy)).fold(proposal.ttl, Duration::max);
         if matches!(standing, Standing::Visitor | Standing::User) && !case.policy.lacks_scopes {
             let behaviour = proposal.behaviour.get_or_insert_default();
             behaviour.is_user |= standing == Standing::User;

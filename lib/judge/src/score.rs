@@ -94,6 +94,15 @@ impl Assessment<'_> {
         self.measurements.first().is_some_and(|strongest| strongest.rule.row.measure.is_strict())
     }
 
+    /// Whether this is the block to which another measurement would have led by itself.
+    pub(super) fn outweighs(&self, other: &Measurement) -> bool {
+        let is_alike = |first: &&Measurement| first.rule.mode == other.rule.mode && !first.rule.has_fixed_ttl;
+        self.verb == Verb::Block
+            && self.ports == other.ports_to_close
+            && other.value >= other.threshold
+            && self.measurements.first().is_some_and(is_alike)
+    }
+
     /// Returns a subject's target at the ports of the decision.
     pub(super) fn narrow(&self, target: Target) -> Target {
         target.source().map_or(target, |source| Target::of_source(source, self.ports))

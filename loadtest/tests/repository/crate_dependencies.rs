@@ -187,6 +187,7 @@ const CORE_DEPENDENCIES: &[&str] = &[
     "humantime",
     "ipnet",
     "memchr",
+    "netguard-attacks",
     "netguard-core",
     "netguard-suffixes",
     "netguard-suspects",

@@ -74,7 +74,8 @@ mod tests {
     #[test]
     fn own_scanners_and_suppressed_sources_get_the_answers_of_the_site() {
         let policy = "{mode: enforce, trusted: {scanners: [203.0.113.7], proxies: [203.0.113.8]},
-            suppressions: [{sources: [203.0.113.9], kinds: [web_scan]}, {sources: [203.0.113.10], kinds: [port_scan]}]}";
+            suppressions: [{sources: [203.0.113.9], kinds: [web_scan], reason: a},
+                {sources: [203.0.113.10], kinds: [port_scan], reason: b}]}";
         let spared = AddressSet::from_bytes(&screening(policy).spared).unwrap();
         assert_eq!(
             [7, 8, 9, 10].map(|host| spared.contains([203, 0, 113, host].into())),

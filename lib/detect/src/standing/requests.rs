@@ -6,9 +6,9 @@ use super::{
 };
 use crate::{
     logs::{LogFinding, http_request, is_login_page},
-    web::{PAGE_PARTS, path_of},
+    web::{HttpRequest, PAGE_PARTS, path_of},
 };
-use netguard_attacks::{ListedWord, SoughtPath, digest, is_literal};
+use netguard_attacks::{ListedWord, SoughtPath, digest, is_literal, leaves_directory, segments};
 use netguard_core::{
     balance::Class,
     logs::LoggedRequest,
@@ -23,6 +23,7 @@ use std::time::Duration;
 pub(super) const MAX_SERVED: usize = 16_384;
 /// Successful requests or connections that make a program a visitor.
 pub(crate) const VISITOR_FROM: u8 = 20;
+const TEMPLATES: [&[u8]; 4] = [b".example", b".sample", b".dist", b".template"];
 pub(super) const DAY: Duration = Duration::from_secs(86_400);
 
 /// Whether a request has loaded an image, a style or a script for a page, as only browsers do.
@@ -98,7 +99,7 @@ impl Standings {
             return Some(LogFinding::UnknownLogin);
         }
         let entry = self.classify(&visit, before);
-        // A post to xmlrpc.php is a guess, whoever has caused it.
+        // A post to xmlrpc.php is a guess, even if a foreign page has caused it.
         let entry = entry.filter(|_| is_call(request) || self.sender_of(request, log, at) != Sender::Reader);
         self.note_inside_source(&visit, before.is_some() || entry.is_some());
         let (class, object) = entry?;
@@ -193,9 +194,10 @@ impl Standings {
     }
 
     fn learn_answer_to_secret(&mut self, visit: &Visit<'_>) {
-        // On a code host, `/ann/.npmrc` may be a repository.
+        // On a code host, `/ann/.npmrc` may be a repository. At the top, a site offers only templates.
+        let is_template = TEMPLATES.iter().any(|end| path_of(&visit.request.target).ends_with(end));
         if visit.standing >= Standing::Visitor
-            && visit.path.word.is_some_and(|word| word.directories > 0)
+            && visit.path.word.is_some_and(|word| word.directories > 0 || is_template)
             && is_success(visit.request)
         {
             self.add_section(visit, None);
@@ -260,7 +262,25 @@ impl Standings {
     }
 
     fn is_probe(&mut self, visit: &Visit<'_>) -> bool {
-        self.detector.probe(&http_request(visit.request)).is_some()
+        self.detector.probe(&http_request(visit.request)).is_some() && !self.may_be_offered(visit)
+    }
+
+    /// Whether the answer suggests that the site has such a file, or an API that takes such a text.
+    fn may_be_offered(&mut self, visit: &Visit<'_>) -> bool {
+        let (request, path) = (http_request(visit.request), path_of(&visit.request.target));
+        let is_below = segments(path).nth(1).is_some() && !leaves_directory(path);
+        let is_answered = match visit.request.status {
+            101 | 200..=299 | 304 => {
+                let is_known = visit.path.word.is_some() && self.sites.has_section(SoughtPath::section(path));
+                (is_below || is_known) && !self.is_default_page(visit)
+            }
+            // Many clients send their password only after this answer.
+            401 => {
+                is_below && segments(path).next().is_some_and(|first| self.sites.has_section(digest(first)))
+            }
+            _ => false,
+        };
+        is_answered && self.detector.probe(&HttpRequest { target: b"/", ..request }).is_none()
     }
 
     /// `is_probe` says that the request has no ordinary use, unlike a search.

@@ -24,6 +24,8 @@ const LONGEST: Duration = Duration::from_secs(86_400);
 /// A person tries this number of names within this time, and then gives up or asks.
 const QUICK_NAMES: usize = 5;
 const QUICK_TIME: Duration = Duration::from_secs(300);
+/// At a new server, a person also looks up which of the usual names it has.
+const QUICK_TIME_WITH_SHARED: Duration = Duration::from_secs(900);
 
 #[derive(Debug, Clone)]
 pub(crate) struct Statement {
@@ -101,6 +103,7 @@ impl Statement {
         let names = lines.clone().filter(|line| line.is_name()).count();
         let times = lines.clone().map(|line| line.at.begin());
         let took = times.clone().max().unwrap_or_default().since(times.min().unwrap_or_default());
+        let quick_time = if has(Class::SharedName) { QUICK_TIME_WITH_SHARED } else { QUICK_TIME };
         match self.balance.tries {
             _ if self.balance.may_be_household() => (
                 Duration::ZERO,
@@ -117,7 +120,7 @@ impl Statement {
                 (LONGEST, "a day, since the source has gone on after it reached the limit".to_owned())
             }
             Tries::Probes => soon("a person or a page may have caused these requests"),
-            Tries::Logins if names < 2 || names <= QUICK_NAMES && took < QUICK_TIME => {
+            Tries::Logins if names <= 2 || names <= QUICK_NAMES && took < quick_time => {
                 soon("people and their programs fail in this way too")
             }
             Tries::Logins if has(Class::SharedName) => {

@@ -18,6 +18,17 @@ fn a_name_costs_once_in_the_fleet() {
 }
 
 #[test]
+fn more_attacks_at_once_never_shorten_the_block() {
+    for count in [1, 3, 20] {
+        let attacks = |record: &mut EvidenceRecord| {
+            record.count_entry(Entry { class: Class::Attack, port: 443, object: 0, count });
+        };
+        let proposals = TestJudge::with_sensors(1).observe("host", attacks, SCANNER);
+        assert_eq!(proposals[0].ttl, Duration::from_secs(86_400), "{count}");
+    }
+}
+
+#[test]
 fn the_rows_of_a_statement_add_up() {
     let mut test = TestJudge::with_sensors(1);
     for (class, object) in [(Class::Name, 1), (Class::FirstLogin, 1), (Class::Name, 2), (Class::Password, 2)]

@@ -209,6 +209,7 @@ fn programs_may_repeat_a_password_or_a_token_that_was_valid_at_their_address() {
         |second, status| as_ann(&bare(second, "PROPFIND /dav/ann/", status)).replace("Mozilla", "DAVx5");
     let retries = lines(1..200, |n| calendar(n * 300, 401));
     assert_eq!(blocks(&(calendar(0, 207) + &retries)), NOBODY);
+    assert_ne!(blocks(&(calendar(0, 207).replace("PROPFIND /", "PROPFIND /public/") + &retries)), NOBODY);
     assert_ne!(blocks(&retries), NOBODY);
     let token =
         |second, status| bare(second, "POST /identity/connect/token", status).replace(" 512 ", " 160 ");

@@ -16,10 +16,12 @@ fn tries(names: &[&str], pause: usize) -> String {
 const COMMON: [&str; 4] = ["root", "ubuntu", "admin", "oracle"];
 
 #[test]
-fn the_second_shared_name_blocks_a_bot_for_a_day_and_a_quick_person_for_ten_minutes() {
+fn shared_names_block_a_person_for_ten_minutes_and_a_bot_that_goes_on_for_a_day() {
     let after_bots = |names: &[&str], pause| blocks(&(bots(&COMMON) + &tries(names, pause)));
     assert_eq!(blocks(&tries(&COMMON[..3], 600)), NOBODY, "nobody else has tried them");
-    assert_eq!(after_bots(&COMMON[..2], 600), ["203.0.113.7 ssh 86400"]);
+    assert_eq!(after_bots(&COMMON[..2], 3_000), SSH);
+    assert_eq!(after_bots(&COMMON[..3], 3_000), [SSH[0], "203.0.113.7 ssh 86400"]);
+    assert_eq!(after_bots(&["root", "ann", "ann.lee"], 200), SSH);
     assert_eq!(after_bots(&COMMON, 20), SSH);
     assert_eq!(after_bots(&["root"; 3], 600), NOBODY);
     assert_eq!(after_bots(&["ubuntu", "ann"], 20), NOBODY, "a forgotten user@, and then a wrong key");
@@ -59,4 +61,9 @@ fn an_attacker_cannot_poison_the_name_of_a_user() {
 fn texts_that_look_like_passwords_are_never_compared() {
     let typed = ["Summer2026!", "correct horse"];
     assert_eq!(blocks(&(bots(&typed) + &tries(&typed, 600))), NOBODY);
+}
+
+#[test]
+fn a_name_is_shared_once_with_and_without_its_domain() {
+    assert_eq!(blocks(&(bots(&["john"]) + &mailbox(10, "john") + &mailbox(40, "john@example.org"))), NOBODY);
 }

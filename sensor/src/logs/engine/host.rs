@@ -32,12 +32,11 @@ impl Host {
         }
     }
 
-    /// Returns an address of this host, if possible of the same family as `source`.
+    /// Returns a watched address of this host, if possible of the same family as `source`, and loopback only if it has no other.
     pub(super) fn own_address(&self, source: IpAddr) -> Option<IpAddr> {
         let watched = self.watched.borrow();
-        let mut addresses = watched.monitored.addresses.iter().filter(|address| !address.is_loopback());
-        let first = addresses.clone().next().copied();
-        addresses.find(|address| address.is_ipv4() == source.is_ipv4()).copied().or(first)
+        let addresses = watched.monitored.addresses.iter().copied();
+        addresses.min_by_key(|address| (address.is_loopback(), address.is_ipv4() != source.is_ipv4()))
     }
 
     /// Whether an address is one of this host.

@@ -1,7 +1,8 @@
 //! Remembers the passwords of HTTP Basic and the tokens that were valid at a client, since programs repeat outdated ones.
 
 use super::{LoginHistory, posts::has_user};
-use crate::{account_name::AccountName, lanes::LaneTable, logins::Observer, standing::Realm};
+use crate::{account_name::AccountName, lanes::LaneTable, logins::Observer, standing::Realm, web::path_of};
+use netguard_attacks::segments;
 use netguard_core::{
     logs::{KnownLogin, LoggedRequest, Meaning},
     time::Timestamp,
@@ -24,16 +25,18 @@ impl LoginHistory {
             self.prompts.renew(prompt, MAX_PROMPTS, || ());
             return;
         }
-        // Servers log the user of any request without checking it. Only WebDAV answers with 207.
-        let is_checked = request.status == 207 || self.prompts.find(&prompt).is_some();
-        if is_checked && matches!(request.status, 200..=299 | 304) {
+        // Servers log the user of any request without checking it. Only WebDAV answers with 207, but a share may be public.
+        if matches!(request.status, 200..=299 | 304) && self.prompts.find(&prompt).is_some() {
             self.add_web_account(request, &request.user, at);
+        } else if request.status == 207 {
+            self.add_web_account(request, &user_of_share(request), at);
         }
     }
 
     /// Whether a client has logged in before as the user that a request names.
     pub(super) fn has_old_web_password(&mut self, request: &LoggedRequest<'_>, at: Timestamp) -> bool {
         self.had_web_account(request, &request.user, at)
+            || has_user(request) && self.had_web_account(request, &user_of_share(request), at)
     }
 
     /// Returns what a request means to its application, given the tokens that its client has had.
@@ -63,4 +66,10 @@ impl LoginHistory {
         let account = AccountName::of(name);
         account.is_some() && self.standings.has_old_password(request.source, Realm::Web, account, at)
     }
+}
+
+/// Returns a name for a request's user within its first directory.
+fn user_of_share(request: &LoggedRequest<'_>) -> Vec<u8> {
+    let share = segments(path_of(&request.target)).next().unwrap_or_default();
+    [share, b":", &request.user].concat()
 }

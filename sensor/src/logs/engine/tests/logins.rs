@@ -221,3 +221,12 @@ fn changing_names_are_kept_as_guesses_for_the_day_and_a_login_withdraws_its_endp
     };
     assert_eq!([ATTACKER, CUSTOMER].map(counts), [[3, 1, 0], [0, 1, 1]]);
 }
+
+#[test]
+fn a_host_that_watches_only_loopback_still_reports_its_guessers() {
+    let mut scene = Scene::new();
+    scene.watched.send_modify(|watched| watched.monitored.addresses = [[127, 0, 0, 1].into()].into());
+    let log = scene.log("auth.log", "sshd");
+    scene.judge(&log, &Author::Service, &guesses("root", ATTACKER));
+    assert!(scene.records().iter().any(|record| record.subject.to_string().contains(ATTACKER)));
+}
