@@ -20,7 +20,7 @@ shown! {
         pub outcome: String,
         pub log_index: u64,
         pub traceparent: String,
-        /// Who did what to whom, and why.
+        /// A sentence with person, action, target and reason.
         pub sentence: String = words.to_string(),
         /// The address, host, person or other object of the action.
         pub target: String = words.target.clone(),

@@ -1,4 +1,4 @@
-//! Says in a sentence who did what to whom. The trail stores texts that its hashes cover, so the sentence is made of
+//! Describes an audit entry in a sentence. The trail stores texts that its hashes cover, so the sentence is made of
 //! those, in the forms of all releases.
 
 use netguard_core::{
