@@ -72,7 +72,12 @@ async fn a_tunnel_on_the_same_host_is_named_and_its_clients_are_judged_after_the
                 && host.admin(&["explain", "203.0.113.7"]).is_ok_and(|it| it.contains("is blocked"))
         };
         repeat_until(&host, is_blocked).await?;
-        host.wait_for(&["status"], "many clients come from", false).await.map(drop)
+        // The policy can reach the sensor after the attacker's last line. The next request then ends the report.
+        let is_mended = || {
+            request(host.namespace, "127.0.0.1", "/").is_ok()
+                && host.admin(&["status"]).is_ok_and(|it| !it.contains("many clients come from"))
+        };
+        repeat_until(&host, is_mended).await
     })
     .await
 }
