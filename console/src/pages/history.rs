@@ -13,7 +13,10 @@ use crate::{
 use axum::response::Response;
 use maud::{Html, html};
 use netguard_core::event::{Event, Severity};
-use netguard_proto::v1::{self, ListEventsRequest};
+use netguard_proto::{
+    json::Sentence,
+    v1::{self, ListEventsRequest},
+};
 use rows::Past;
 
 /// Events on a page, and in a batch of a file.
@@ -121,8 +124,8 @@ async fn search(
     // The request has the beginning only in seconds.
     let matches = |event: &Past| {
         let at = event.record.at.as_micros();
-        let is_repeated =
-            is_brief && matches!(&event.record.event, Event::Decision(it) if it.extended == Some(true));
+        let is_extended = matches!(&event.record.event, Event::Decision(it) if it.extended == Some(true));
+        let is_repeated = is_brief && is_extended && Sentence::of_event(&event.record).is_none();
         event.is_gap() || (!is_repeated && at >= since)
     };
     let rows = found.events.into_iter().map(Past::from).filter(matches).collect();

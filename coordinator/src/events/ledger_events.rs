@@ -68,7 +68,8 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         Command::Detect(detection) => Event::Detection(detection.as_ref().into()),
         Command::Propose { decision } => return decisions::proposed(decision, outcome),
         Command::Undo { .. } => return decisions::restored(outcome),
-        Command::AdminBlock { .. } | Command::AdminBlockAt { .. } | Command::Prolong { .. } => {
+        Command::Prolong { .. } => return decisions::prolonged(outcome),
+        Command::AdminBlock { .. } | Command::AdminBlockAt { .. } => {
             return decisions::blocked(outcome, changes);
         }
         Command::UnblockPrefix { .. }

@@ -3,7 +3,7 @@
 use super::{
     Actor, AllowEntry, Applied, Change, Command, EndReason, Ledger, Outcome, Refusal, Request, TokenState,
     allowlist::check_never_block,
-    audit::{outcome_text, subject_text},
+    audit::outcome_text,
     context::{Context, check_name},
     expiry::Expiry,
 };
@@ -58,7 +58,7 @@ impl Ledger {
             text = format!("{text} ({note})");
         }
         if request.command.is_audited() && !self.has_prolonged_login(&request.command) {
-            let subject = subject_text(&request.command, &outcome, audit_subject, self.version());
+            let subject = self.subject_text(&request.command, audit_subject);
             self.audit.append(log_index, self.now, request, (subject, text), self.version() >= 4);
         }
         let applied = Applied { log_index, revision: self.revision, outcome };

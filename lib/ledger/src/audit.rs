@@ -2,11 +2,12 @@
 
 pub use netguard_core::audit_chain::{MAX_AUDIT, MAX_AUDIT_BY_PEOPLE};
 
-use super::{Command, Outcome, Refusal, Request};
+use super::{Command, Ledger, Outcome, Refusal, Request};
 use netguard_core::{
     audit_chain::{AuditChain, AuditEntry, RENEW},
-    decision::Decision,
+    decision::{Decision, DecisionId},
     escape::beginning,
+    net::Prefix,
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
@@ -101,30 +102,48 @@ impl Audit {
     }
 }
 
-/// Returns the subject of an audit entry. Since version 8, it names the targets of decisions instead of their ids,
-/// and ends with the reason that a person gave.
-pub(super) fn subject_text(
-    command: &Command,
-    outcome: &Result<Outcome, Refusal>,
-    given: Option<String>,
-    version: u16,
-) -> String {
-    if version < 8 {
-        return command.subject();
-    }
-    let subject = match (command, outcome) {
-        (
-            Command::UnblockDecision { .. } | Command::UnblockDecisions { .. },
-            Ok(Outcome::Decisions(decisions) | Outcome::Lifted { first: decisions, .. }),
-        ) => targets(decisions.iter()),
-        (Command::Prolong { ttl_seconds, .. }, Ok(Outcome::Decisions(decisions))) => {
-            format!("{} for {ttl_seconds} s", targets(decisions.iter()))
+impl Ledger {
+    /// Returns the subject of the audit entry for a command that was just executed. Since version 8, it names the
+    /// targets of decisions instead of their ids, and ends with the reason that a person gave.
+    pub(super) fn subject_text(&self, command: &Command, given: Option<String>) -> String {
+        if self.version() < 8 {
+            return command.subject();
         }
-        _ => given.unwrap_or_else(|| command.subject()),
-    };
-    match command.reason() {
-        "" => subject,
-        reason => format!("{subject}: {}", beginning(reason, MAX_REASON)),
+        let subject = given.or_else(|| self.name_targets(command)).unwrap_or_else(|| command.subject());
+        match command.reason() {
+            "" => subject,
+            reason => format!("{subject}: {}", beginning(reason, MAX_REASON)),
+        }
+    }
+
+    /// Names the targets of a command that has only ids, also if it had no effect. `None`: they are no longer stored.
+    fn name_targets(&self, command: &Command) -> Option<String> {
+        let stored = |ids: &[DecisionId]| {
+            let ids: BTreeSet<_> = ids.iter().copied().collect();
+            let ended = self.ended_decisions().map(|it| &it.decision).filter(|it| ids.contains(&it.id));
+            let found: Vec<_> = ids.iter().filter_map(|id| self.decision(*id)).chain(ended).collect();
+            (!found.is_empty()).then_some(found)
+        };
+        match command {
+            Command::UnblockDecision { id, .. } => Some(targets(stored(&[*id])?.into_iter())),
+            Command::UnblockDecisions { ids, .. } => Some(targets(stored(ids)?.into_iter())),
+            Command::Prolong { ids, ttl_seconds, .. } => {
+                let decisions = stored(ids)?;
+                let verbs: BTreeSet<_> = decisions.iter().map(|it| it.verb.name()).collect();
+                let verbs = Vec::from_iter(verbs).join(" and ");
+                Some(format!("{verbs} of {} for {ttl_seconds} s", targets(decisions.into_iter())))
+            }
+            Command::Undo { log_index, .. } => {
+                let mut entries = self.audit.entries_before(u64::MAX, MAX_AUDIT);
+                let entry = entries.find(|entry| entry.log_index == *log_index)?;
+                let mut words =
+                    entry.subject.split([' ', ',']).map(|word| word.strip_suffix(':').unwrap_or(word));
+                let target = words.find_map(|word| word.parse::<Prefix>().ok());
+                let about = target.map(|target| format!(" about {target}")).unwrap_or_default();
+                Some(format!("change {}{about}", entry.number))
+            }
+            _ => None,
+        }
     }
 }
 

@@ -84,7 +84,7 @@ impl Command {
                 ("the throttle of", None)
             }
             Self::AdminBlock { .. } | Self::AdminBlockAt { .. } => ("the block of", None),
-            Self::Prolong { .. } => ("the longer block of", None),
+            Self::Prolong { .. } => ("the later end for", None),
             Self::UnblockPrefix { .. } | Self::UnblockDecision { .. } | Self::UnblockDecisions { .. } => {
                 ("the unblock of", None)
             }

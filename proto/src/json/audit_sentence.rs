@@ -2,9 +2,9 @@
 //! those, in the forms of all releases.
 
 use netguard_core::{
-    event::{AllowlistEvent, Event, EventDecision, EventRecord},
+    event::{AllowlistEvent, DecisionEvent, Event, EventDecision, EventRecord, PersonAction, PersonEvent},
     identity::SpiffeId,
-    time::format_duration,
+    time::{Timestamp, format_duration},
 };
 use std::{fmt, net::Ipv6Addr};
 
@@ -50,7 +50,8 @@ const ACTIONS: &[(&str, &str, &str, &str, About, bool)] = &[
     ("block", "blocked", "block", "{}", About::Source, REASON),
     ("throttle", "throttled", "throttle", "{}", About::Source, REASON),
     ("unblock", "unblocked", "unblock", "{}", About::Source, REASON),
-    ("prolong", "prolonged", "prolong", "the block of {}", About::Source, REASON),
+    ("prolong", "prolonged", "prolong", "the {}", About::Source, REASON),
+    ("decision.change", "changed", "change", "the {}", About::Source, DETAIL),
     ("undo", "undid", "undo", "{}", About::Source, REASON),
     ("propose", "decided", "decide", "to {}", About::Source, DETAIL),
     ("detect", "reported", "report", "{}", About::Source, DETAIL),
@@ -140,8 +141,11 @@ impl Sentence {
         };
         let (subject, reason) = split_reason(subject).filter(|_| has_reason).unwrap_or((subject, ""));
         let subject = readable(action, subject, outcome);
-        let verb =
-            if outcome.starts_with("refused") { format!("tried to {infinitive}") } else { past.to_owned() };
+        // The reason of a rollout's end begins with its author.
+        let reason =
+            reason.strip_prefix(&format!("by {actor}")).map_or(reason, |it| it.trim_start_matches(": "));
+        let had_effect = !outcome.starts_with("refused") && !outcome.starts_with("unchanged");
+        let verb = if had_effect { past.to_owned() } else { format!("tried to {infinitive}") };
         let (start, end) = target_in(&subject, about);
         let (left, right) = pattern.split_once("{}").unwrap_or((pattern, ""));
         let part = |range| subject.get(range).unwrap_or_default();
@@ -159,13 +163,10 @@ impl Sentence {
     #[must_use]
     pub fn of_event(record: &EventRecord) -> Option<Self> {
         let actor = record.context.actor.as_deref()?;
-        let scope =
-            |it: &EventDecision| it.ports.as_ref().map(|ports| format!(" at {ports}")).unwrap_or_default();
         let (action, subject, reason) = match &record.event {
-            Event::Decision(event) if event.decision.origin.as_deref() == Some("admin") => {
-                let it = &event.decision;
-                let reason = it.details.as_ref().map(|details| details.reason.as_str());
-                ("block", format!("{} {}{}", it.verb, it.target, scope(it)), reason)
+            Event::Decision(event) => change_of_decision(event, record.at)?,
+            Event::Person(event) => {
+                change_of_account(event).map(|(action, subject)| (action, subject, None))?
             }
             Event::Unblock(event) => {
                 let it = &event.decision;
@@ -194,6 +195,39 @@ impl fmt::Display for Sentence {
         write!(f, "{person} {before}{target}{after}")?;
         if reason.is_empty() { Ok(()) } else { write!(f, ": {reason}") }
     }
+}
+
+fn scope(decision: &EventDecision) -> String {
+    decision.ports.as_ref().map(|ports| format!(" at {ports}")).unwrap_or_default()
+}
+
+/// Returns the action, the subject and the reason of a person's change at this time. `None`: it is part of an import.
+fn change_of_decision(event: &DecisionEvent, at: Timestamp) -> Option<(&'static str, String, Option<&str>)> {
+    let it = &event.decision;
+    let (details, target) = (it.details.as_ref()?, format!("{}{}", it.target, scope(it)));
+    if details.created_at >= at {
+        let block = ("block", format!("{} {target}", it.verb), Some(details.reason.as_str()));
+        return (it.origin.as_deref() == Some("admin")).then_some(block);
+    }
+    // The reason of an earlier decision is not this person's. A block also counts as extended when it gets an exception.
+    let is_prolonged = event.extended == Some(true) && !details.has_holes;
+    Some((if is_prolonged { "prolong" } else { "decision.change" }, format!("{} of {target}", it.verb), None))
+}
+
+/// Returns the action and the subject of a change of an account. `None`: the event is about a sign-in.
+fn change_of_account(event: &PersonEvent) -> Option<(&'static str, String)> {
+    let role = event.role.as_ref().map(|role| format!(" as {role}")).unwrap_or_default();
+    let token = event.api_token.as_ref().map(|token| format!("{token} of ")).unwrap_or_default();
+    let action = match event.action {
+        PersonAction::Added => "person.add",
+        PersonAction::Changed => "person.change",
+        PersonAction::Removed => "person.remove",
+        PersonAction::PasswordSet => "person.password",
+        PersonAction::TokenCreated => "api_token.create",
+        PersonAction::TokenRevoked => "api_token.revoke",
+        PersonAction::SignedIn | PersonAction::SignInRefused | PersonAction::SignedOut => return None,
+    };
+    Some((action, format!("{token}{}{role}", event.person)))
 }
 
 /// Names a person, or a program by the name and the role in its certificate.
@@ -280,6 +314,14 @@ mod tests {
             ("unblock", id, &lifted, "unblocked [203.0.113.71] (only web)"),
             ("unblock", "2001:db8::: a customer", "", "unblocked [2001:db8::]: a customer"),
             ("undo", "the block of 192.0.2.1: oops", "done", "undid the block of [192.0.2.1]: oops"),
+            ("undo", "change 7 about 192.0.2.1", "refused: no", "tried to undo change 7 about [192.0.2.1]"),
+            (
+                "prolong",
+                "throttle of 192.0.2.1 for 60 s",
+                "unchanged",
+                "tried to prolong the throttle of [192.0.2.1] for 1m",
+            ),
+            ("rollout.revert", "3: by alice: too wide", "", "reverted rollout [3]: too wide"),
             ("allowlist.add", "192.0.2.0/24: office", "", "put [192.0.2.0/24] on the allowlist: office"),
             ("policy.apply", "over version 3", "policy version 4", "changed the policy to [version 4]"),
             ("alerts.test", "ops", "number 5", "sent a test message to the channel [ops]"),

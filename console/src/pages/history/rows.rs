@@ -64,7 +64,8 @@ impl Past {
 
     /// Returns whether another event may belong to the same action.
     pub(super) fn is_like(&self, other: &Self) -> bool {
-        self.action().is_some_and(|action| Some(action) == other.action())
+        let person = |event: &Self| Sentence::of_event(&event.record).map(|words| words.person);
+        self.action().is_some_and(|action| Some(action) == other.action()) && person(self) == person(other)
     }
 
     /// Adds an earlier event to these rows: to that of its action, or as a new one.

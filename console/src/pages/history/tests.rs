@@ -108,3 +108,31 @@ async fn each_import_is_one_row_with_its_decisions() {
     assert_eq!(page.body.matches("name=\"row\"").count(), 2, "{}", page.text());
     assert!(page.text().contains("newer.txt") && page.text().contains("older.txt"), "{}", page.text());
 }
+
+#[tokio::test]
+async fn a_change_of_a_detected_block_names_the_person() {
+    let fake = FakeCoordinator::start().await;
+    fake.answer("ListEvents", |_: v1::ListEventsRequest| {
+        let changed = |id, actor: &str, extended: Option<bool>| {
+            let body = json!({
+                "actor": actor, "extended": extended, "verb": "block", "target": "203.0.113.7", "origin": "detector",
+                "kinds": [], "score_milli": 0, "score_parts": [], "proof": "none", "sensors": [], "sample_flows": [],
+                "reason": "34 ports", "simulated": false, "created_at": "2023-11-14T22:00:00.000000+0000",
+                "decision_revision": 1, "decision_trace_id": "",
+            });
+            event(id, "decision", &body)
+        };
+        let events = vec![
+            changed("a", "alice", Some(true)),
+            changed("b", "bob", None),
+            changed("c", "judge of coordinator 1", Some(true)),
+        ];
+        Ok(v1::ListEventsResponse { events, next_page: String::new(), searched_to: AT })
+    });
+    let page = Browser::open(&fake).await.get("/ui/history").await.text();
+    for expected in
+        ["2 events", "alice prolonged the block of 203.0.113.7", "bob changed the block of 203.0.113.7"]
+    {
+        assert!(page.contains(expected), "{expected}: {page}");
+    }
+}

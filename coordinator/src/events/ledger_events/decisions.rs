@@ -52,6 +52,15 @@ pub(super) fn blocked(outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
     decisions_in(outcome).iter().map(made).chain(opened.map(Event::Rollout)).collect()
 }
 
+pub(super) fn prolonged(outcome: &Outcome) -> Vec<Event> {
+    let event = |decision: &Decision| DecisionEvent {
+        decision: decision.into(),
+        extended: Some(true),
+        location: Location::default(),
+    };
+    decisions_in(outcome).iter().map(event).map(Event::Decision).collect()
+}
+
 /// Returns the events of the allowlist entry and the decisions that an undo has restored.
 pub(super) fn restored(outcome: &Outcome) -> Vec<Event> {
     let Outcome::Undone(undone) = outcome else { return Vec::new() };

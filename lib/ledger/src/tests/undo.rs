@@ -99,6 +99,25 @@ fn a_longer_block_differs_only_in_its_end_and_the_trail_has_target_and_reason() 
 }
 
 #[test]
+fn the_trail_has_the_target_of_a_change_without_effect() {
+    let mut test = TestLedger::new();
+    let (prefix, log_index) = (SOURCE.parse().unwrap(), test.next);
+    let (id, verb, reason) = (DecisionId(1), Verb::Throttle, String::new());
+    test.accepted(Command::AdminBlock { id, verb, prefix, ttl_seconds: 600, reason, canary: false });
+    let number = test.ledger.latest_audit(u64::MAX, 1).next().unwrap().number;
+    test.accepted(prolong(1, 60));
+    test.accepted(undo(log_index));
+    test.refused(undo(log_index));
+    test.accepted(Command::UnblockDecisions { ids: vec![id], reason: String::new() });
+    let subjects: Vec<_> = test.ledger.latest_audit(u64::MAX, 4).map(|it| it.subject.as_str()).collect();
+    let again = format!("change {number} about {SOURCE}");
+    assert_eq!(
+        subjects,
+        [SOURCE, &again, "the throttle of 203.0.113.7", "throttle of 203.0.113.7 for 60 s: again"]
+    );
+}
+
+#[test]
 fn a_cluster_in_an_older_version_stores_no_journal_and_writes_its_own_subjects() {
     let mut test = TestLedger::in_version(7);
     let log_index = test.next;
