@@ -2,7 +2,7 @@
 
 use super::HostCondition;
 use netguard_core::{
-    alert::{Concern, MessageState, Route, SentMessage, SentMessages},
+    alert::{Concern, MessageState, Route, SentMessage},
     identity::Role,
     time::Timestamp,
 };
@@ -46,7 +46,7 @@ pub(super) fn relay_conditions(ledger: &Ledger, now: Timestamp) -> Vec<HostCondi
         }
         OutputActivity::Sending | OutputActivity::Waiting { .. } => None,
     });
-    let failing = failing_channels(ledger.sent_messages(), now).into_iter().map(|channel| {
+    let failing = failing_channels(ledger, now).into_iter().map(|channel| {
         let what = format!("nobody gets its alerts: `netguard alerts test {channel}` shows why");
         condition(format!("channel {channel}"), "channel.failing", what)
     });
@@ -103,23 +103,29 @@ pub(crate) fn has_channels(ledger: &Ledger, now: Timestamp) -> bool {
     is_registered || about_alerts.any(|(_, _, message)| now.since(message.at) < recently)
 }
 
-/// Returns the channels that do not accept their last message.
-fn failing_channels(sent: &SentMessages, now: Timestamp) -> BTreeSet<&str> {
-    let is_failing = |message: &SentMessage| match message.state {
-        MessageState::Begun => (PATIENCE..REMOVED_AFTER).contains(&now.since(message.at)),
-        MessageState::Failed { retry_at } => now < retry_at.saturating_add(ATTEMPT_WITHIN),
-        MessageState::Delivered => false,
+/// Returns the channels that do not accept their last message, and have not passed a test since.
+fn failing_channels(ledger: &Ledger, now: Timestamp) -> BTreeSet<&str> {
+    let is_failing = |(channel, _, message): &(&str, &str, &SentMessage)| {
+        let passed = ledger.relay().latest_test(channel).filter(|answer| !answer.has_failed);
+        let passed_at = passed.map(|answer| answer.at).unwrap_or_default();
+        match message.state {
+            MessageState::Begun => (PATIENCE..REMOVED_AFTER).contains(&now.since(message.at.max(passed_at))),
+            MessageState::Failed { retry_at } => {
+                message.at > passed_at && now < retry_at.saturating_add(ATTEMPT_WITHIN)
+            }
+            MessageState::Delivered => false,
+        }
     };
-    sent.messages().filter(|(_, _, message)| is_failing(message)).map(|(channel, ..)| channel).collect()
+    ledger.sent_messages().messages().filter(is_failing).map(|(channel, ..)| channel).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{event::Severity, trace::TraceParent};
+    use netguard_core::{alert::MessageResult, event::Severity, trace::TraceParent};
     use netguard_ledger::{
-        Actor, AlertCommand, BegunMessage, Command, NEWEST_VERSION, OutputProgress, RelayCommand, Request,
-        RequestId,
+        Actor, AlertCommand, BegunMessage, Command, NEWEST_VERSION, OutputProgress, RelayAction,
+        RelayCommand, Request, RequestId,
     };
 
     /// Returns a ledger after commands, each with its time in seconds.
@@ -168,8 +174,7 @@ mod tests {
         assert!(shown(&ledger, 1_000 + 8 * 86_400).is_empty());
     }
 
-    #[test]
-    fn the_status_names_a_channel_that_nobody_is_reached_through() {
+    fn begin() -> Command {
         let message = BegunMessage {
             holder: "relay-1".to_owned(),
             channel: "mail".to_owned(),
@@ -179,8 +184,26 @@ mod tests {
             alerts: Vec::new(),
             continues: false,
         };
-        let begin = Command::Alert(AlertCommand::Begin(message));
-        let ledger = ledger(vec![(1_000, lease()), (1_000, begin), (1_050, lease()), (1_061, lease())]);
+        Command::Alert(AlertCommand::Begin(message))
+    }
+
+    #[test]
+    fn a_channel_that_passes_a_test_is_no_longer_named() {
+        let [holder, channel, kind] = ["relay-1", "mail", "agent_gone"].map(str::to_owned);
+        let test =
+            Command::Relay(RelayCommand::Request { action: RelayAction::TestChannel, name: channel.clone() });
+        let result = MessageResult::Failed { retry_after_seconds: 60 };
+        let failure = Command::Alert(AlertCommand::Finish { holder, channel, kind, number: 1, result });
+        for has_failed in [true, false] {
+            let answer = Command::Relay(RelayCommand::Answer { id: 1, answer: String::new(), has_failed });
+            let commands = (1_000..).zip([lease(), begin(), failure.clone(), test.clone(), answer]);
+            assert_eq!(shown(&ledger(commands.collect()), 1_005).len(), usize::from(has_failed));
+        }
+    }
+
+    #[test]
+    fn the_status_names_a_channel_that_nobody_is_reached_through() {
+        let ledger = ledger(vec![(1_000, lease()), (1_000, begin()), (1_050, lease()), (1_061, lease())]);
         let failing = "channel mail: nobody gets its alerts: `netguard alerts test mail` shows why";
         assert_eq!(shown(&ledger, 1_062), [failing]);
         assert!(shown(&ledger, 1_055).is_empty(), "it may only be slow");

@@ -9,9 +9,9 @@ use super::{
 use crate::{caller::Caller, single_host};
 use netguard_cluster::wall_clock::now;
 use netguard_core::alert::AddedChannel;
-use netguard_ledger::{Command, Outcome, RelayAction};
+use netguard_ledger::{Command, Ledger, Outcome, RelayAction};
 use netguard_proto::v1::{self, FleetChannels, SetChannelRequest};
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 use tokio::time::timeout;
 
 /// Time in which a relay takes the lease for a first channel. It reads the channels every 5 s.
@@ -32,15 +32,13 @@ impl Service {
         });
         // A single host keeps the routes of its earlier settings.
         let routes = ledger.alert_routes().iter().filter(|_| self.may_have_relay());
-        let tests = ledger.relay().requests().filter(|request| request.action == RelayAction::TestChannel);
-        // The latest answer about a channel replaces the earlier ones.
-        let latest: BTreeMap<_, _> =
-            tests.filter_map(|test| Some((&test.name, test.answer.as_ref()?))).collect();
-        let failed = latest.into_iter().filter(|(_, answer)| answer.has_failed);
+        let failed = ledger.alert_routes().iter().filter_map(|route| {
+            Some((route.channel.clone(), failed_test(&ledger, &route.channel)?.to_owned()))
+        });
         Ok(v1::ListChannelsResponse {
             channels: routes.map(Into::into).collect(),
             added: added.collect(),
-            failed_tests: failed.map(|(name, answer)| (name.clone(), answer.text.clone())).collect(),
+            failed_tests: failed.collect(),
         })
     }
 
@@ -136,4 +134,12 @@ impl Service {
     fn may_have_relay(&self) -> bool {
         self.shared.pipeline.agents().components().may_have_relay()
     }
+}
+
+/// Returns why the latest test of a channel has failed, unless an alert has reached the channel since.
+fn failed_test<'a>(ledger: &'a Ledger, channel: &str) -> Option<&'a str> {
+    let answer = ledger.relay().latest_test(channel).filter(|answer| answer.has_failed)?;
+    let messages = ledger.sent_messages().messages().filter(|(to, ..)| *to == channel);
+    let mut deliveries = messages.filter_map(|(.., message)| message.delivery);
+    deliveries.all(|delivery| delivery.at < answer.at).then_some(answer.text.as_str())
 }

@@ -193,6 +193,14 @@ impl RelayCommand {
 }
 
 impl Relay {
+    /// Returns the answer to the latest test of a channel that has one.
+    #[must_use]
+    pub fn latest_test(&self, channel: &str) -> Option<&RelayAnswer> {
+        let is_test =
+            |request: &&RelayRequest| request.action == RelayAction::TestChannel && request.name == channel;
+        self.requests.values().rev().filter(is_test).find_map(|request| request.answer.as_ref())
+    }
+
     /// Returns the lease, if it is not over.
     #[must_use]
     pub fn lease(&self, now: Timestamp) -> Option<&Lease> {

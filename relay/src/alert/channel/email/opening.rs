@@ -21,7 +21,7 @@ const NO_GREETING: &str =
     "the mail server sends no greeting: if this port expects TLS at once, as 465 does, use smtps://";
 const NO_TLS: &str =
     "the mail server does not begin with TLS on this port: use smtp://, which switches to it";
-const NO_STARTTLS: &str = "the mail server offers no STARTTLS: enable it there, or set `starttls: false` (in the console: \"Send without TLS\") to send without encryption";
+const NO_STARTTLS: &str = "the mail server offers no STARTTLS: enable it there, or set `starttls: false` (in the console: \"Encryption\" under \"More settings\") to send without encryption";
 
 /// When the connection becomes encrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
