@@ -51,6 +51,7 @@ pub(crate) use numbers::{count, counted};
 pub(crate) use page::{head, page, prose};
 pub(crate) use range::{Range, range_links};
 pub(crate) use ranking::{Rank, Ranking, ranking};
+pub(crate) use remedies::where_settings_are;
 pub(crate) use services::{services_line, services_tile};
 pub(crate) use settings::setting_changes;
 pub(crate) use table::{Column, Field, filters, next_page, table};

@@ -121,7 +121,9 @@ impl View for Preview {
             let noun = if self.hosts == 1 { "host" } else { "hosts" };
             parts.push(format!("Enforced by {} {noun}{first}", self.hosts));
         }
-        parts.extend(self.affected.as_ref().map(describe_peers));
+        parts.extend(
+            self.affected.iter().flat_map(|it| [describe_peers(it), AffectedPeers::DELAY.to_owned()]),
+        );
         parts.extend(decisions("would end", &self.ended, now));
         parts.extend(decisions("about the same addresses would stay in force", &self.staying, now));
         parts.extend(self.undo.as_ref().map(|undo| format!("To take it back: {}", escape::one_line(undo))));

@@ -120,6 +120,7 @@ fn silence_fields(_: &Change, _: &Known) -> Vec<Field> {
 async fn unsilence(Trial { visitor, change, .. }: Trial<'_>) -> Result<Words, Problem> {
     let silences = visitor.silences().await?;
     let silence = silences.iter().find(|silence| silence.id.to_string() == change.what.trim());
+    let silence = silence.filter(|silence| !silence.reason.is_empty());
     let reason = silence.map(|silence| html! { " It was silenced because: " (text(&silence.reason)) });
     Ok(Words {
         effects: vec![html! { "People are notified again." (reason.unwrap_or_default()) }],

@@ -100,9 +100,9 @@ pub(super) const SET: Action = Action {
 pub(super) const REFRESH: Action =
     action(|name, _| html! { "Fetch " (name) " now" }, |it| Ok(FeedChange::Refresh.of(it.what)));
 pub(super) const ENABLE: Action =
-    action(|name, _| html! { "Enable " (name) }, |it| Ok(FeedChange::Enable.of(it.what)));
+    action(|name, _| html! { "Enable the feed " (name) }, |it| Ok(FeedChange::Enable.of(it.what)));
 pub(super) const DISABLE: Action =
-    action(|name, _| html! { "Disable " (name) }, |it| Ok(FeedChange::Disable.of(it.what)));
+    action(|name, _| html! { "Disable the feed " (name) }, |it| Ok(FeedChange::Disable.of(it.what)));
 pub(super) const ACCEPT: Action =
     action(|name, _| html! { "Accept the change of " (name) }, |it| Ok(FeedChange::Accept.of(it.what)));
 pub(super) const REMOVE: Action =

@@ -25,7 +25,7 @@ pub(super) const ADD: Action = Action {
     place: Place::People,
     fields: |_, _| vec![Field::subject("Name"), Field::choice("as", "Role", ROLES)],
     title: |name, change| {
-        html! { "Add " @if change.what.is_empty() { "a person" } @else { (name) } " as " (role(change)) }
+        html! { "Add " @if change.what.is_empty() { "a user" } @else { (name) } " as " (role(change)) }
     },
     request: |input| {
         let role = input.change.get("as").to_owned();
@@ -164,5 +164,5 @@ fn about_person(trial: Trial<'_>, describe: fn(Html, &Person, &mut Words)) -> Pe
 fn signed_out(person: &Person) -> Html {
     let (sessions, tokens) =
         (counted(person.session_count, "session"), counted(person.token_count, "API token"));
-    html! { "Of no use any more within 5 seconds: " (sessions) " and " (tokens) "." }
+    html! { (sessions) " and " (tokens) " stop working within 5 seconds." }
 }

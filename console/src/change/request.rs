@@ -4,7 +4,7 @@ use super::{Act, Change, Field, Known, Wrong, action::Input};
 use crate::parts::Moment;
 use netguard_core::{
     identity::{NAME_FORM, is_name},
-    net::Prefix,
+    net::{Prefix, PrefixError},
 };
 use netguard_daemon::config::parse_duration;
 use netguard_proto::v1::{SetPersonRequest, preview_request::Change as Request};
@@ -78,8 +78,10 @@ impl Change {
 
     /// Returns a field that is empty, an address or a network.
     pub(super) fn prefix(&self, field: &'static str) -> Result<String, Wrong> {
-        let wrong =
-            |why| Wrong::at(field, format!("this is no IP address or network such as 192.0.2.0/24: {why}"));
+        let wrong = |why| match why {
+            PrefixError::Address => Wrong::at(field, "this is no IP address or network such as 192.0.2.0/24"),
+            why => Wrong::at(field, why.to_string()),
+        };
         self.given(field).map(|text| text.parse::<Prefix>()).transpose().map_err(wrong)?;
         Ok(self.get(field).to_owned())
     }

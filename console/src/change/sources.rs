@@ -132,7 +132,7 @@ pub(super) const FORGET: Action = Action {
     title: |name, _| html! { "Forget the reputation of " (name) },
     request: |input| Ok(Request::Forget(ForgetRequest { address: input.what })),
     preview: |_| {
-        Words::effect("It is an unknown client again on all hosts, which erase the log lines that they have kept about it. Its decisions and events stay.").ready()
+        Words::effect("It is an unknown client again on all hosts, which erase the log lines that they have kept about it. Its decisions stay. The address also remains in:").ready()
     },
     ..DISALLOW
 };

@@ -21,7 +21,7 @@ pub(super) const UNEXPECT: Action = Action {
     fields: |_, _| vec![Field::hidden("host")],
     title: |peer, change| html! { "No longer expect " (peer) " on " (hosts(change)) },
     request: |input| Ok(request(input, true)),
-    preview: |_| Words::effect("Its signs count again.").ready(),
+    preview: |_| Words::effect("Its indicators count again.").ready(),
 };
 
 fn hosts(change: &Change) -> Html {

@@ -125,7 +125,7 @@ impl<'a> Host<'a> {
 
     fn problems(&self, now: Moment) -> Html {
         html! {
-            @if self.is_suspected { div { a href=(link("/ui/suspects", &[("host", self.id)])) { "Look at its signs" } } }
+            @if self.is_suspected { div { a href=(link("/ui/suspects", &[("host", self.id)])) { "Look at its indicators" } } }
             @for agent in &self.agents {
                 @if let Some(gap) = gap(agent) { div.capital { (describe_gap(agent, gap, now)) } }
             }

@@ -63,11 +63,15 @@ fn state(visitor: &Visitor, models: &Models) -> Html {
                 }
             }
             @if let Some(drift) = &models.drift { p { (drift.sentence()) } }
-            p.hint { "Models learn what is usual for this fleet from samples of what one address did in one minute. They raise alerts, and never block." }
+            p.hint { "Models learn the baseline of this fleet from samples of what one address did in one minute. They raise alerts, and never block." }
             @if visitor.may_operate() {
                 p.actions {
                     @if state == "off" { (button(Act::ModelsOn, "Switch on")) }
-                    @else { (button(Act::TrainModel, "Train now")) (button(Act::ModelsOff, "Switch off")) }
+                    @else {
+                        // The first training begins by itself, and is refused before that.
+                        @if !models.versions.is_empty() && !models.training { (button(Act::TrainModel, "Train now")) }
+                        (button(Act::ModelsOff, "Switch off"))
+                    }
                 }
             }
         }

@@ -22,7 +22,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Html, Problem> 
         div #suspects data-part {
             (notices(&found.notes))
             p.hint { "Your own hosts did this in the last week. Most of it is ordinary: mark what you know as expected. The points only order the list." }
-            @if found.suspects.is_empty() { section { p.empty { "There are no signs of a compromise, and no activity to review." } } }
+            @if found.suspects.is_empty() { section { p.empty { "There are no indicators of compromise, and no activity to review." } } }
             @for suspect in &found.suspects { (signs(&visitor, suspect)) }
             @if found.total > found.suspects.len() as u64 { p.hint { "These are the first of " (found.total) " hosts." } }
             @if !found.expected.is_empty() { (expected(&visitor, &found.expected)) }
@@ -33,7 +33,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Html, Problem> 
 
 fn signs(visitor: &Visitor, suspect: &Suspect) -> Html {
     const COLUMNS: [Column; 6] = [
-        Column::new("Sign", "", "grows"),
+        Column::new("Indicator", "", "grows"),
         Column::new("Points", "", "number"),
         Column::new("Calls by hour", "", ""),
         Column::new("Pauses", "", ""),
@@ -93,7 +93,7 @@ fn expected(visitor: &Visitor, peers: &[ExpectedPeer]) -> Html {
             }
         }
     };
-    html! { section { h2 { "Expected" } (table(&html! { "The signs of these peers do not count." }, &COLUMNS, None, &rows)) } }
+    html! { section { h2 { "Expected" } (table(&html! { "The indicators of these peers do not count." }, &COLUMNS, None, &rows)) } }
 }
 
 fn button(visitor: &Visitor, act: Act, host: &str, peer: &str) -> Html {

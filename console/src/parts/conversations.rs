@@ -188,10 +188,11 @@ impl Talks<'_> {
 pub(crate) fn affected_peers(peers: &AffectedPeers, now: Moment) -> Html {
     let period = period(peers.since_us, &peers.silent, now);
     let rows: Vec<_> = peers.conversations.iter().collect();
-    if rows.is_empty() {
-        return html! { p.quiet { "Nobody" (period) "." } };
+    html! {
+        @if rows.is_empty() { p.quiet { "Nobody" (period) "." } }
+        @else { (list(&html! { "The largest conversations" (period) "." }, &rows, &BTreeMap::new(), now)) }
+        p.hint { (AffectedPeers::DELAY) }
     }
-    list(&html! { "The largest conversations" (period) "." }, &rows, &BTreeMap::new(), now)
 }
 
 /// Says since when the coordinators have flows, and which coordinators did not answer.

@@ -15,7 +15,7 @@ pub(crate) fn setting_changes(changes: &[SettingChange]) -> Html {
         @if changes.is_empty() {
             p { "No setting differs." }
         } @else {
-            table {
+            table.settings {
                 thead { tr { th scope="col" { "Setting" } th scope="col" { "Before" } th scope="col" { "After" } } }
                 tbody {
                     @for change in changes {

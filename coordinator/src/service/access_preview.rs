@@ -54,17 +54,18 @@ fn advice(name: &str, rule: &AccessRule) -> Vec<String> {
     let is_wide = !rule.only.is_empty() || rule.deny.iter().any(Source::is_location);
     let mut notes = Vec::new();
     if is_wide && rule.closes(false, 25) {
-        notes
-            .push(format!("{name} closes port 25, so mail from the servers that it refuses does not arrive"));
+        notes.push(format!(
+            "the rule {name} closes port 25, so mail from the servers that it refuses does not arrive"
+        ));
     }
     if is_wide && (rule.closes(false, 80) || rule.closes(false, 443)) {
         notes.push(format!(
-            "{name} closes web ports: with `sites` instead, certificates are still renewed, and it also works behind a CDN"
+            "the rule {name} closes web ports: with `sites` instead, certificates are still renewed, and it also works behind a CDN"
         ));
     }
     if rule.mode != Mode::Enforce {
         notes.push(format!(
-            "{name} only counts until you run `netguard policy set access.{name}.mode=enforce`"
+            "the rule {name} only counts until you run `netguard policy set access.{name}.mode=enforce`"
         ));
     }
     notes
@@ -114,7 +115,7 @@ impl Service {
             let [addresses, _] = policy.ranges.get(front).map(AddressSet::sizes).unwrap_or_default();
             if addresses > LARGEST_CDN {
                 notes.push(format!(
-                    "the front {front} has {addresses} IPv4 addresses, and anybody who rents one can name any visitor: if it lists a \
+                    "the trusted proxy {front} has {addresses} IPv4 addresses, and anybody who rents one can name any visitor: if it lists a \
                      whole cloud, select its CDN with --path, see docs/reference/access-rules.md"
                 ));
             }
@@ -254,13 +255,13 @@ impl Service {
         );
         Some(match (clients.len(), seen.len()) {
             (_, 0) => format!(
-                "{name} was not tried on real clients: no connections of the last {period} are recorded for it"
+                "the rule {name} was not tried on real clients: no connections of the last {period} are recorded for it"
             ),
             (0, all) => format!(
-                "{name} applies to none of the {all} clients with the largest connections of the last {period}{limit}"
+                "the rule {name} applies to none of the {all} clients with the largest connections of the last {period}{limit}"
             ),
             (count, all) => format!(
-                "{name} applies to {count} of the {all} clients with the largest connections of the last {period}: {}{limit}",
+                "the rule {name} applies to {count} of the {all} clients with the largest connections of the last {period}: {}{limit}",
                 named.join(", ")
             ),
         })

@@ -74,6 +74,12 @@ shown! {
     }
 }
 
+impl AffectedPeers {
+    /// What the list cannot have, since a sensor reports a flow when it ends, or after its `active_timeout`.
+    pub const DELAY: &str =
+        "Connections that are still open, or ended within the last two minutes, can be missing.";
+}
+
 /// Returns the command that makes a change, without the reason. `None` if no single command does.
 fn command_of(change: &Change) -> Option<String> {
     let mut command = "netguard ".to_owned();

@@ -37,7 +37,7 @@ pub(super) async fn show(visitor: &Visitor, id: u64) -> Result<Html, Problem> {
                         dt { "Workload" } dd { (text(&pod.workload)) }
                         dt { "Pod" } dd { (text(&pod.name)) }
                     } @else {
-                        dt { "What to do" } dd { a href=(crate::parts::link("/ui/suspects", &[("host", host)])) { "Look at all signs of this host" } }
+                        dt { "What to do" } dd { a href=(crate::parts::link("/ui/suspects", &[("host", host)])) { "Look at all indicators of this host" } }
                     }
                 }
                 @if crate::parts::is_of_honeytoken(&alert) {
@@ -49,6 +49,7 @@ pub(super) async fn show(visitor: &Visitor, id: u64) -> Result<Html, Problem> {
                 dt { "First" } dd { (now.clock(alert.first_at_us)) }
                 dt { "Last" } dd { (now.clock(alert.last_at_us)) ", " (now.since(alert.last_at_us)) }
             }
+            @if !has_ended(&alert) && !netguard_core::kind::Kind::is_name(&alert.kind) { (crate::parts::where_settings_are()) }
             @if visitor.may_operate() && !has_ended(&alert) { (actions(&alert)) }
         }
         section #points data-part {

@@ -62,7 +62,7 @@ pub(super) fn advice(
         }
         None => "Nothing is needed here.",
         Some(decision) if decision.verb == "shield" => {
-            "The shield ends after the flood. Lift it if it keeps your clients out."
+            "The flood filter ends after the flood. End it sooner if it keeps your clients out."
         }
         Some(decision) if decision.simulated => "If it is a customer or your own, choose Never block.",
         Some(_) if is_nowhere => "No host enforces it. The list of hosts below says why.",

@@ -167,7 +167,7 @@ fn actions(target: &str, explanation: &Explanation) -> Html {
                     // A source is free only without all of its decisions, such as a throttle and the block that followed it.
                     @let has_more = is_source && active(explanation).filter(|it| it.decision.target == target).count() > 1;
                     a.button.primary[!decision.simulated] href=(preview("unblock", if has_more { target } else { &decision.id })) {
-                        @if decision.simulated { "Discard the decision …" } @else if is_shielded { "Lift the shield …" } @else { "Unblock …" }
+                        @if decision.simulated { "Discard the decision …" } @else if is_shielded { "End the flood filter …" } @else { "Unblock …" }
                     }
                 } @else if active(explanation).next().is_some() {
                     a.button href=(link("/ui/preview", &[("act", "unblock"), ("what", target), ("as", "within")])) { "Unblock all within it …" }

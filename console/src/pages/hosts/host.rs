@@ -259,6 +259,7 @@ fn services(agents: &[Agent]) -> Html {
                 }
             }
         }
+        @if services.iter().any(|it| !it.service.remedy.is_empty()) { (crate::parts::where_settings_are()) }
     }
 }
 

@@ -4,6 +4,7 @@ use super::situation::judge;
 use crate::{
     parts::{
         Gap, Moment, Tone, alert_title, badge, counted, describe_gap, find_gaps, host_link, link, prose,
+        where_settings_are,
     },
     untrusted::text,
 };
@@ -31,11 +32,11 @@ pub(super) fn verdict(
     let needs = needs_you(status, alerts, now);
     let compromised = || alerts.iter().filter(|alert| alert.state == "open" && alert.kind == "compromised");
     let is_compromised = compromised().any(|alert| alert.host.as_deref().and_then(PodName::parse).is_none());
-    let (tone, sentence) = match judge(status, newest, now) {
-        ("good", _) if is_compromised => {
+    let (tone, sentence) = match judge(status, newest, hosts, now) {
+        ("good" | "warning", _) if is_compromised => {
             ("bad", html! { "One of your hosts " a href="/ui/suspects" { "may be compromised" } "." })
         }
-        ("good", _) if compromised().next().is_some() => {
+        ("good" | "warning", _) if compromised().next().is_some() => {
             ("bad", html! { "One of your pods " a href="/ui/alerts" { "may be compromised" } "." })
         }
         judged => judged,
@@ -47,6 +48,7 @@ pub(super) fn verdict(
             @if status.sensors == 0 { p { a href="/ui/hosts#add" { "Add a host" } } }
             (list("Needs you", &needs, "/ui/alerts"))
             (list("Not seen", &gaps, "/ui/hosts"))
+            @if !status.attention_besides_agents.is_empty() { (where_settings_are()) }
             @for notice in &status.notices { p.hint { (prose(notice)) } }
         }
     }

@@ -173,7 +173,7 @@ async fn a_refusal_of_the_ledger_is_in_the_preview() {
     let fake = cluster(Arc::default()).await;
     let browser = Browser::open(&fake).await;
     for (wrong, why) in
-        [("127.0.0.1", "is never blocked"), ("1.2.3.4/33", "no IP address"), ("<script>", "no IP address")]
+        [("127.0.0.1", "is never blocked"), ("1.2.3.4/33", "0 to 32"), ("<script>", "no IP address")]
     {
         let page = browser.get(&Change::new(Act::Block, wrong).preview_link()).await;
         let again = confirm(&browser, &page).await;
