@@ -63,7 +63,7 @@ pub struct ConsoleArgs {
     /// Check only what the console shows of the past: a made-up week of 40 hosts, and unusual histories. --short alone leaves that out
     #[arg(long)]
     pub week: bool,
-    /// Check only the dialogs: changes by keyboard, with a real firewall and a relay. With --screenshots, also take their pictures
+    /// Check only the dialogs: changes by keyboard, with a real firewall and a relay. With --screenshots, also take their pictures. --short leaves out OpenID Connect
     #[arg(long)]
     pub dialogs: bool,
     /// Seed of the values that are typed into dialogs
@@ -202,6 +202,7 @@ async fn check_week(
     charts::check(&week.site, &browser, figures).await;
     println!("every page with these data, with axe-core, and on a phone");
     accessibility::check_week(&week.site, &browser, args, figures).await?;
+    dialogs::check_models(&week.site, &browser, args).await?;
     browser.close().await?;
     week.site.check()?;
     drop(week);
@@ -239,9 +240,8 @@ async fn measure_all(
         figures.right_answers = Some(questions::ask(&stage, binaries, args, model).await?);
     }
     if !args.short {
-        println!("programs, and sign-in at a provider");
+        println!("programs");
         programs::call_tools(&stage, figures).await?;
-        provider::sign_in(&mut stage, binaries, figures).await?;
         // These requests change everything that their role is allowed to change, so they come last.
         programs::send_generated_requests(&stage, figures).await?;
     }

@@ -4,13 +4,21 @@ mod accidents;
 mod alert;
 mod channels;
 mod desk;
+mod fleet;
 mod packets;
+mod sessions;
 mod settings;
 mod sources;
 
-use super::{ConsoleArgs, browser::Driver, figures::ConsoleFigures};
+use super::{
+    ConsoleArgs,
+    browser::{Browser, Driver},
+    figures::ConsoleFigures,
+    provider::{self, Provider},
+};
 use crate::{
     fleet::{Binaries, Fleet, Telemetry, consoles, path_to_string, relays::Relay},
+    made_up::site::Site,
     world::{World, process::Process},
 };
 use anyhow::Context;
@@ -47,14 +55,8 @@ pub(super) async fn check(
     fleet.admin.wait_until_effective(&scanner.address().to_string(), 1, DEADLINE).await?;
     nmap.wait(std::time::Instant::now() + DEADLINE).await;
 
-    let pictures = args.screenshots.as_deref();
-    let desk = Desk {
-        browser: &browser,
-        admin: &fleet.admin,
-        console: &console.url,
-        pictures,
-        made: Default::default(),
-    };
+    let admin = fleet.admin.clone();
+    let desk = Desk::new(&browser, &admin, &console.url, args);
     desk.visit("/ui/").await?;
     let mut record = |name: &str, result: anyhow::Result<()>| {
         println!("{name}: {}", if result.is_ok() { "ok" } else { "FAILED" });
@@ -69,9 +71,34 @@ pub(super) async fn check(
     record("settings, people, hosts and feeds", settings::check(&desk, scanner.address()).await);
     record("wrong input, colleagues and a lost connection", accidents::check(&desk).await);
     record("channels", channels::check(&desk).await);
+    record("a feed whose server hangs", accidents::check_hanging_feed(&desk, world.control.address()).await);
+    record("rollouts", fleet::check_rollouts(&desk).await);
+    let provider = if args.short { None } else { Provider::start(world, &args.tools, &console.url).await? };
+    if provider.is_some() {
+        provider::configure(world, &mut fleet, binaries).await?;
+        let browser = driver.open(true).await?;
+        let signed_in = async {
+            provider::sign_in(&browser, &console.url).await?;
+            sessions::check_author(&Desk::new(&browser, &admin, &console.url, args)).await
+        };
+        record("OpenID Connect", signed_in.await);
+        browser.close().await?;
+    }
+    // The agents of a removed host may end.
+    fleet.check()?;
+    record("renaming and removing a host", fleet::check_host(&desk).await);
+    record("sessions", sessions::check(&desk, &console).await);
+    figures.not_run.extend((provider.is_none() && !args.short).then_some("OpenID Connect"));
     figures.changes_made = desk.made.get();
     figures.problems.extend(browser.errors().await?);
     browser.close().await?;
-    fleet.check()?;
     console.check()
+}
+
+/// Trains a model, in a fleet that has samples and an active version.
+pub(super) async fn check_models(site: &Site, browser: &Browser, args: &ConsoleArgs) -> anyhow::Result<()> {
+    let desk = Desk::new(browser, &site.coordinators.admin, &site.console.url, args);
+    desk.visit("/ui/models").await?;
+    desk.expect_refusal("activate-model&what=1", "like that already").await?;
+    desk.make("train-model", &[], ("Train a new version", "trained a model")).await
 }

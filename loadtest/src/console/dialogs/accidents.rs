@@ -1,10 +1,11 @@
-//! What a dialog does about wrong input, a colleague's change, and a connection that is lost.
+//! What a dialog does about wrong input, a colleague's change, a connection that is lost, and a server that hangs.
 
 use super::desk::Desk;
 use anyhow::ensure;
 use fantoccini::key::Key;
 use netguard_core::policy::Strictness;
 use serde_json::json;
+use std::net::{Ipv4Addr, TcpListener};
 
 pub(super) async fn check(desk: &Desk<'_>) -> anyhow::Result<()> {
     desk.visit("/ui/decisions").await?;
@@ -48,4 +49,29 @@ pub(super) async fn check(desk: &Desk<'_>) -> anyhow::Result<()> {
     let policy = desk.text("#policy pre").await?;
     ensure!(policy.contains("strictness: gentle") && policy.contains("2000000"), "an edit is lost: {policy}");
     Ok(())
+}
+
+/// Adds a feed whose server accepts connections at this address, and never answers.
+pub(super) async fn check_hanging_feed(desk: &Desk<'_>, server: Ipv4Addr) -> anyhow::Result<()> {
+    let listener = TcpListener::bind((server, 0))?;
+    let url = format!("https://{}/list", listener.local_addr()?);
+    desk.open("add-feed", &[("what", "slow"), ("url", &url), ("inside", "yes")]).await?;
+    desk.browser.press(Key::Enter).await?;
+    desk.wait_for(
+        "document.querySelector('dialog [data-state=running]')?.textContent.includes('Working on it')",
+    )
+    .await?;
+    desk.picture("running").await?;
+    for _ in 0..2 {
+        desk.browser.press(Key::Escape).await?;
+    }
+    desk.wait_for("document.querySelector('dialog[open] [data-result]')").await?;
+    desk.picture("still-fetching").await?;
+    let said = desk.text("dialog").await?;
+    ensure!(
+        said.contains("Done: Add the feed slow") && said.contains("is being fetched"),
+        "it ends with: {said}"
+    );
+    desk.wait_for_activity("set the feed slow").await?;
+    desk.make("remove-feed&what=slow", &[], ("Remove the feed slow", "removed the feed slow")).await
 }

@@ -1,7 +1,7 @@
 //! A person who uses dialogs with the keyboard alone.
 
 use crate::{
-    console::{accessibility::PHONE, browser::Browser},
+    console::{ConsoleArgs, accessibility::PHONE, browser::Browser},
     fleet::admin_client::AdminClient,
 };
 use anyhow::{Context, bail, ensure};
@@ -38,7 +38,16 @@ pub(super) struct Desk<'a> {
     pub(super) made: Cell<usize>,
 }
 
-impl Desk<'_> {
+impl<'a> Desk<'a> {
+    pub(super) fn new(
+        browser: &'a Browser,
+        admin: &'a AdminClient,
+        console: &'a str,
+        args: &'a ConsoleArgs,
+    ) -> Self {
+        Self { browser, admin, console, pictures: args.screenshots.as_deref(), made: Cell::default() }
+    }
+
     pub(super) async fn visit(&self, path: &str) -> anyhow::Result<()> {
         self.browser.open(&format!("{}{path}", self.console)).await
     }
@@ -152,6 +161,26 @@ impl Desk<'_> {
         let pressed = self.confirm().await?;
         ensure!(pressed.starts_with(label), "the button says `{pressed}`, and not `{label}`");
         self.wait_for_activity(did).await
+    }
+
+    /// Opens a dialog again and again, until its preview has these words.
+    pub(super) async fn wait_for_preview(&self, query: &str, words: &str) -> anyhow::Result<()> {
+        let wait = Wait::at_most(DEADLINE);
+        loop {
+            self.open(query, &[]).await?;
+            let said = self.text("dialog .outcome").await?;
+            if said.contains(words) {
+                return Ok(());
+            }
+            ensure!(wait.pause().await, "the preview of {query} does not say `{words}`: {said}");
+        }
+    }
+
+    /// Opens a dialog without fields, which has to give this reason instead of a button.
+    pub(super) async fn expect_refusal(&self, query: &str, why: &str) -> anyhow::Result<()> {
+        self.wait_for_preview(query, why).await?;
+        ensure!(self.text("dialog button.primary").await?.is_empty(), "{query} is refused, and has a button");
+        Ok(())
     }
 
     /// Follows the link to the undo in a result, and makes that change.

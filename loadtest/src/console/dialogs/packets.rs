@@ -6,7 +6,7 @@ use anyhow::ensure;
 use netguard_testkit::waiting::Wait;
 use socket2::{Domain, Socket, Type};
 use std::{
-    io,
+    io::{self, Read as _, Write as _},
     net::{Ipv4Addr, SocketAddr},
     time::Duration,
 };
@@ -39,6 +39,18 @@ pub(super) async fn check(desk: &Desk<'_>, world: &World, host: &Namespace) -> a
     reaches(client, WEB, true).await?;
 
     let (changed, source) = ("changed the policy to version", format!("country:{COUNTRY}"));
+    // The previews of a rule and of a block name a client that they would refuse.
+    world.innocent.within(|| begin_ssh(FOREIGNER, (host.address(), SSH).into()))??;
+    let rule = [("what", "staff"), ("sources", "192.0.2.0/24"), ("ports", "22")];
+    desk.make("add-rule", &rule, ("Add the access rule staff", changed)).await?;
+    desk.wait_for_preview(
+        "set-rule-mode&what=staff&as=enforce",
+        &format!("{FOREIGNER} ({COUNTRY}, port 22)"),
+    )
+    .await?;
+    desk.wait_for_preview("block&what=198.51.100.192/26", &FOREIGNER.to_string()).await?;
+    desk.make("remove-rule&what=staff", &[], ("Remove the access rule", changed)).await?;
+
     // A rule by country may not close the ports of websites, since certificates are renewed there.
     for (name, sources, port, refused, other) in
         [("office", &address, WEB, client, FOREIGNER), ("abroad", &source, SSH, FOREIGNER, client)]
@@ -59,8 +71,21 @@ pub(super) async fn check(desk: &Desk<'_>, world: &World, host: &Namespace) -> a
     Ok(())
 }
 
-fn connects(from: Ipv4Addr, to: SocketAddr) -> io::Result<bool> {
+fn socket_at(address: Ipv4Addr) -> io::Result<Socket> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-    socket.bind(&SocketAddr::from((from, 0)).into())?;
-    Ok(socket.connect_timeout(&to.into(), CONNECT_TIMEOUT).is_ok())
+    socket.bind(&SocketAddr::from((address, 0)).into())?;
+    Ok(socket)
+}
+
+fn connects(from: Ipv4Addr, to: SocketAddr) -> io::Result<bool> {
+    Ok(socket_at(from)?.connect_timeout(&to.into(), CONNECT_TIMEOUT).is_ok())
+}
+
+/// Reads the server's banner and its list of algorithms, which is more than a scan gets.
+fn begin_ssh(from: Ipv4Addr, to: SocketAddr) -> io::Result<()> {
+    let mut socket = socket_at(from)?;
+    socket.connect_timeout(&to.into(), DEADLINE)?;
+    socket.set_read_timeout(Some(DEADLINE))?;
+    socket.write_all(b"SSH-2.0-OpenSSH_9.2\r\n")?;
+    socket.read_exact(&mut [0; 512])
 }

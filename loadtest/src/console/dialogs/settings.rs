@@ -1,6 +1,7 @@
 //! The changes that are not about sources: each button says what Activity says afterwards.
 
 use super::desk::Desk;
+use crate::console::pages;
 use anyhow::ensure;
 use std::net::Ipv4Addr;
 
@@ -23,8 +24,8 @@ const STEPS: &[Step] = &[
     ("unsilence&what=1", &[], "Notify people again", "ended silence 1"),
     ("add-feed", &[("what", "own"), ("list", "45.33.1.1")], "Add the feed own", "set the feed own"),
     ("set-feed&what=own", &[("confidence", "60")], "Change the feed own", "set the feed own"),
-    ("disable-feed&what=own", &[], "Disable own", "disabled the feed own"),
-    ("enable-feed&what=own", &[], "Enable own", "enabled the feed own"),
+    ("disable-feed&what=own", &[], "Disable the feed own", "disabled the feed own"),
+    ("enable-feed&what=own", &[], "Enable the feed own", "enabled the feed own"),
     ("remove-feed&what=own", &[], "Remove the feed own", "removed the feed own"),
     ("create-honeytoken", &[("what", "share")], "Create a honeytoken for share", "created the honeytoken login"),
     ("models-off", &[], "Switch models off", "switched models off"),
@@ -72,22 +73,11 @@ pub(super) async fn check(desk: &Desk<'_>, detected: Ipv4Addr) -> anyhow::Result
     for (query, fields, label, did) in STEPS {
         desk.make(query, fields, (label, did)).await?;
     }
-    for page in [
-        "policy",
-        "audit",
-        "history",
-        "decisions",
-        "access",
-        "alerts",
-        "hosts",
-        "people",
-        "account",
-        "allowlist",
-    ] {
-        if desk.pictures.is_some() {
-            desk.visit(&format!("/ui/{page}")).await?;
-            desk.picture(&format!("page-{page}")).await?;
-        }
+    desk.expect_refusal("train-model", "a training needs").await?;
+    desk.expect_refusal("activate-model&what=1", "version 1").await?;
+    for page in pages::all(detected, pages::HOST).into_iter().filter(|_| desk.pictures.is_some()) {
+        desk.visit(&page.path).await?;
+        desk.picture(&format!("page-{}", page.name)).await?;
     }
     Ok(())
 }

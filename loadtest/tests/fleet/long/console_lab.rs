@@ -32,7 +32,7 @@ fn a_dialog_does_what_it_shows_and_its_undo_restores_the_earlier_state() {
     if !has_root() || !has_programs(&["chromium", "chromedriver", "nmap"]) {
         return;
     }
-    let figures = lab::run(&["console", "--dialogs"]).figures;
+    let figures = lab::run(&["console", "--dialogs", "--short"]).figures;
     assert_eq!(figures["problems"], json!([]), "{figures:#}");
     assert!(figures["changes_made"].as_u64().unwrap() > 60, "{figures:#}");
 }
