@@ -19,6 +19,7 @@ mod clock;
 mod cluster_state;
 mod configuration;
 mod consensus;
+mod early_snapshots;
 mod elections;
 mod failover;
 #[cfg(any(test, feature = "simulation"))]

@@ -5,7 +5,7 @@ use super::{
     clock::ClusterClock,
     configuration::{Member, configuration},
     consensus::{Consensus, Inner},
-    failover,
+    early_snapshots, failover,
     leader_contact::LeaderContact,
     leader_tasks,
     liveness::{ClusterMonitor, check_for_rollback},
@@ -101,6 +101,7 @@ impl Consensus {
             let spilling_log = is_alone.then(|| store.clone());
             let log_at_start = LogAtStart::read(&store, &mut log).await?;
             let published = machine.published();
+            let large_backlog = machine.backlog.signal();
             let peers = Arc::new(PeerChannels::new(peers));
             let rollback_detector = RollbackDetector::open(store, Arc::clone(&published)).await?;
             let network = Network {
@@ -148,6 +149,8 @@ impl Consensus {
             };
             let stop = CancellationToken::new();
             let tasks = start_tasks(monitor, view.clone(), &stop);
+            let snapshots = early_snapshots::request_at(large_backlog, raft.clone());
+            tasks.spawn(stop.clone().run_until_cancelled_owned(snapshots));
             let inner = Inner {
                 spilling_log,
                 node_id,

@@ -3,6 +3,7 @@
 use super::{
     applied_ledger::AppliedLedger,
     configuration::{LogId, Member, Membership, TypeConfig},
+    early_snapshots::Backlog,
     log::{read_error, write_error},
     own_blocks::apply_with_own_blocks,
     stored::{decode, encode},
@@ -31,6 +32,7 @@ pub(super) struct StateMachine {
     membership: Membership,
     published: Arc<AppliedLedger>,
     snapshots: Arc<Snapshots>,
+    pub(super) backlog: Backlog,
 }
 
 impl StateMachine {
@@ -49,6 +51,7 @@ impl StateMachine {
             membership: meta.last_membership,
             published,
             snapshots,
+            backlog: Backlog::default(),
         })
     }
 
@@ -138,11 +141,14 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             };
             answers.push(answer);
         }
+        let changes = events.iter().map(|event| event.changes.len()).sum();
+        self.backlog.add(changes, self.ledger.decision_count());
         self.published.publish(&self.ledger, index_of(self.last_applied), events);
         Ok(answers)
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
+        self.backlog.clear();
         SnapshotBuilder {
             ledger: self.ledger.clone(),
             last_applied: self.last_applied,
@@ -166,6 +172,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let ledger = Ledger::from_bytes(&data).map_err(read_error)?;
         save_snapshot(&self.snapshots, meta, ledger.version(), move || Ok(data)).await?;
         self.ledger = ledger;
+        self.backlog.clear();
         self.last_applied = meta.last_log_id;
         self.membership = meta.last_membership.clone();
         self.published.reset(&self.ledger, index_of(self.last_applied));

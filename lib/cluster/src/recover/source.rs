@@ -88,7 +88,7 @@ impl Source {
             found => {
                 if let Some(error) = found.err().filter(|_| DataDir::at(data_dir).has_node()) {
                     remark!(
-                        "Warning: the present data cannot be read ({error:#}), so API tokens and sessions end. Remove again the hosts and people that you removed after the backup."
+                        "Warning: the present data cannot be read ({error:#}), so API tokens and sessions end. Remove again the hosts and users that you removed after the backup."
                     );
                 }
                 return state.ledger.end_credentials();

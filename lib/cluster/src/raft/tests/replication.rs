@@ -5,8 +5,12 @@ use crate::{
     raft::{Timing, configuration::LogId, open_store::OpenStore},
     store::{Batch, Log, Snapshots, StoreKind},
 };
-use netguard_core::time::Timestamp;
-use netguard_ledger::{Command, Outcome, RequestId};
+use netguard_core::{
+    decision::{DecisionId, Verb},
+    net::Prefix,
+    time::Timestamp,
+};
+use netguard_ledger::{Command, Import, ImportEntry, Outcome, RequestId};
 use openraft::storage::RaftLogStorage as _;
 use std::time::{Duration, Instant};
 
@@ -204,6 +208,33 @@ async fn a_node_that_was_away_for_too_long_gets_a_snapshot() {
         assert_eq!(away.log_events_after(purged - 50), None);
         assert_eq!(away.changes_after(away.ledger().revision()), Some(vec![]));
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repeated_imports_lead_to_a_snapshot_after_few_entries() {
+    let cluster = Cluster::with_one_node(StoreKind::ALL[0], Timing::default()).await;
+    let import = async |round: u32| {
+        let entry = |n: u32| ImportEntry {
+            prefix: Prefix::host(std::net::Ipv4Addr::from(0x0b00_0000 + n).into()),
+            ttl_seconds: 3_600 * u64::from(round),
+            reason: None,
+        };
+        let import = Import {
+            first_id: DecisionId(u128::from(round) << 32),
+            verb: Verb::Block,
+            kind: None,
+            reason: String::new(),
+            entries: (0..1_000).map(entry).collect(),
+        };
+        cluster.propose(cluster.leader(), Command::Import(Box::new(import))).await.log_index
+    };
+    let first = import(1).await;
+    for round in 2..=12 {
+        import(round).await;
+    }
+    let raft = &cluster.leader().inner.raft;
+    let snapshot = until("a snapshot", async || raft.metrics().borrow().snapshot).await;
+    assert!(snapshot.index >= first + 9, "{snapshot} is too early");
 }
 
 /// The lab measures how long this takes on an idle machine. Here other tests run at the same time, so only the
