@@ -77,6 +77,25 @@ pub fn run(mut config: ResponderConfig, drain: Drain) -> BoxFuture<'static, anyh
     })
 }
 
+/// Puts the blocks that this host has stored back into its firewall, as a responder does at its start.
+///
+/// Errors: this host cannot enforce decisions.
+pub fn restore_blocks(mut config: ResponderConfig) -> BoxFuture<'static, anyhow::Result<()>> {
+    Box::pin(async move {
+        config.check_rules()?;
+        config.backend = select_backend(config.backend).await;
+        let known_peers_file = KnownPeersFile::in_directory(&config.data_dir);
+        let mut enforcer = create_enforcer(
+            create_backend(&config),
+            &config,
+            &known_peers_file,
+            &ResponderMetrics::default(),
+        );
+        enforcer.backend_mut().set_services(StoredServices::read(&config.data_dir).current());
+        repair_firewall(&mut enforcer).await
+    })
+}
+
 fn treatment(config: &ResponderConfig) -> Treatment {
     let mut decoys = config.decoys.open();
     decoys.extend(crate::agent_ports::of_this_host(&config.coordinators));

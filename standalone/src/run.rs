@@ -128,6 +128,7 @@ impl Run {
         let interfaces = options.sensor.interfaces.iter().flat_map(names).collect::<Vec<_>>().join(", ");
         metrics::wait_for_ports();
         let stored = StoredDecisions::of(&options);
+        stored.restore().await;
         let running = match drain.unless_draining(app::run(options, drain.clone())).await {
             Some(Ok(running)) => running,
             Some(Err(error)) => return stored.enforce_after(error, drain).await,

@@ -1,10 +1,14 @@
-//! Keeps a single host enforcing the decisions that it has stored while its coordinator is damaged.
+//! Keeps a single host enforcing the decisions that it has stored while its coordinator starts or is damaged.
 
 use crate::options::{Options, from_this_host};
 use netguard_cluster::unfit::Unfit;
 use netguard_daemon::{drain::Drain, readiness::Readiness, remark, service_manager};
 use netguard_responder::{app as responder, config::ResponderConfig};
-use std::{path::PathBuf, time::Duration};
+use std::{
+    net::{SocketAddr, TcpListener},
+    path::PathBuf,
+    time::Duration,
+};
 
 /// The time in which the responder writes its last files.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -13,15 +17,34 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct StoredDecisions {
     coordinator_dir: PathBuf,
+    agents: SocketAddr,
     responder: ResponderConfig,
 }
 
 impl StoredDecisions {
     pub(crate) fn of(options: &Options) -> Self {
-        let coordinators = vec![from_this_host(options.coordinator.listen.agents).to_string()];
+        let agents = options.coordinator.listen.agents;
+        let coordinators = vec![from_this_host(agents).to_string()];
         Self {
             coordinator_dir: options.data_dir.join("coordinator"),
+            agents,
             responder: ResponderConfig { coordinators, ..options.responder.clone() },
+        }
+    }
+
+    fn has_run(&self) -> bool {
+        self.responder.data_dir.join("identity").exists()
+    }
+
+    /// Restores the blocks after a reboot, before the coordinator reads its log.
+    pub(crate) async fn restore(&self) {
+        // If the port is taken, the rules belong to a NetGuard that runs, and this start is going to fail.
+        if !self.has_run() || TcpListener::bind(self.agents).is_err() {
+            return;
+        }
+        // The responder tries again when it starts, and then reports what is wrong.
+        if let Err(error) = responder::restore_blocks(self.responder.clone()).await {
+            tracing::debug!(%error, "the stored blocks are not restored yet");
         }
     }
 
@@ -29,8 +52,8 @@ impl StoredDecisions {
     ///
     /// Errors: that error if it has another cause, which a restart may remove.
     pub(crate) async fn enforce_after(self, error: anyhow::Error, drain: Drain) -> anyhow::Result<()> {
-        let has_run = self.responder.data_dir.join("identity").exists();
-        let Some(unfit) = Unfit::find(&self.coordinator_dir).filter(|_| has_run) else { return Err(error) };
+        let unfit = Unfit::find(&self.coordinator_dir).filter(|_| self.has_run());
+        let Some(unfit) = unfit else { return Err(error) };
         responder::run(self.responder, drain.clone()).await?;
         remark!(
             "netguard: {unfit}. This host enforces the decisions that it has stored, and makes no new ones: `netguard status` prints the remedy."
