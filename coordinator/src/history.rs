@@ -37,7 +37,7 @@ pub use given::write_history;
 pub(crate) use reader::{HistoryReader, ReadRecords};
 pub(crate) use record::{MAX_RECORD_BYTES, Record};
 pub use segment::events_of_segment;
-pub(crate) use segments::Place;
+pub(crate) use segments::{Bookmark, Place};
 #[cfg(feature = "simulation")]
 pub(crate) use simulated::StoredRecords;
 
@@ -231,7 +231,11 @@ impl History {
 
     /// Returns a reader whose first record has number `next`.
     pub(crate) fn reader(&self, next: u64) -> HistoryReader {
-        HistoryReader::new(self.clone(), next)
+        HistoryReader::new(self.clone(), next, None)
+    }
+
+    pub(crate) fn reader_at(&self, bookmark: Bookmark) -> HistoryReader {
+        HistoryReader::new(self.clone(), bookmark.place.next, bookmark.open)
     }
 
     /// Returns a place where `is_before` is true, as it is at all places before that one, and no more than a block
@@ -259,10 +263,10 @@ impl History {
 
     /// Returns places that divide the records right before number `next`, oldest first: the first one in memory, or
     /// the blocks of one segment. There are none if the history begins there.
-    pub(crate) async fn places_before(&self, next: u64) -> Vec<Place> {
+    pub(crate) async fn places_before(&self, next: u64) -> Vec<Bookmark> {
         let (start, _) = self.recent.start();
         if start.next < next {
-            return vec![start];
+            return vec![Bookmark { place: start, open: None }];
         }
         let Some(disk) = &self.disk else { return Vec::new() };
         let segments = Arc::clone(&disk.segments);

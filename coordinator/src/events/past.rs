@@ -4,7 +4,7 @@
 //! its own order.
 
 use super::{hub::EventHub, watched_event::WatchedEvent};
-use crate::history::{Cursor, EmittedEvent, Place, ReadRecords};
+use crate::history::{Bookmark, Cursor, EmittedEvent, ReadRecords};
 use crate::redaction::Redaction;
 use netguard_core::{event::Severity, time::Timestamp};
 use netguard_proto::search::Words;
@@ -116,10 +116,10 @@ impl EventHub {
                 found.next = None;
                 return found;
             }
-            for place in places.into_iter().rev() {
-                let (begin, position) = (place.next, place.before.clone());
+            for bookmark in places.into_iter().rev() {
+                let (begin, position) = (bookmark.place.next, bookmark.place.before.clone());
                 let missing = limit - found.events.len();
-                let section = self.search_section(place, end, filter, missing).await;
+                let section = self.search_section(bookmark, end, filter, missing).await;
                 found.searched_to = section.begins_at.or(found.searched_to);
                 for (before, event) in section.found.into_iter().rev() {
                     bytes += event.event.json().len();
@@ -163,8 +163,9 @@ impl EventHub {
     }
 
     /// Searches the records from a place up to number `end`.
-    async fn search_section(&self, place: Place, end: u64, filter: &EventFilter, most: usize) -> Section {
-        let (mut reader, mut position) = (self.shared.history.reader(place.next), place.before);
+    async fn search_section(&self, from: Bookmark, end: u64, filter: &EventFilter, most: usize) -> Section {
+        let mut position = from.place.before.clone();
+        let mut reader = self.shared.history.reader_at(from);
         let mut section = Section::default();
         while reader.next() < end {
             let ReadRecords { lost, records } = reader.read().await;

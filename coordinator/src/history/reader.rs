@@ -24,8 +24,8 @@ pub(crate) struct ReadRecords {
 }
 
 impl HistoryReader {
-    pub(super) fn new(history: History, next: u64) -> Self {
-        Self { history, next, open: None }
+    pub(super) fn new(history: History, next: u64, open: Option<OpenSegment>) -> Self {
+        Self { history, next, open }
     }
 
     /// Returns the number of the next record.

@@ -13,7 +13,7 @@ use std::{
     io,
     path::{Path, PathBuf},
     sync::{
-        Mutex, MutexGuard, PoisonError,
+        Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -58,9 +58,16 @@ pub(super) struct Segments {
 /// The segment that a reader has open.
 #[derive(Debug)]
 pub(super) struct OpenSegment {
-    file: File,
+    file: Arc<File>,
     first: u64,
     offset: u64,
+}
+
+/// A place from which records are read without a search for its block.
+#[derive(Debug)]
+pub(crate) struct Bookmark {
+    pub(crate) place: Place,
+    pub(super) open: Option<OpenSegment>,
 }
 
 impl Segments {
@@ -205,23 +212,26 @@ impl Segments {
 
     /// Returns where the blocks of the last segment that begins before record `next` begin, as far as that is before
     /// it, too.
-    pub(super) fn places_before(&self, next: u64) -> Vec<Place> {
+    pub(super) fn places_before(&self, next: u64) -> Vec<Bookmark> {
         let segment = {
             let list = self.list();
             let begun = list.partition_point(|segment| segment.first < next);
             let Some(last) = begun.checked_sub(1).and_then(|last| list.get(last)) else { return Vec::new() };
             last.clone()
         };
-        let (mut places, mut offset) = (vec![segment.start()], 0);
-        let Ok(file) = File::open(&segment.path) else { return places };
-        while let Ok(Some(found)) = find_block(&file, offset, segment.bytes) {
+        let (mut places, mut offset) = (vec![Bookmark { place: segment.start(), open: None }], 0);
+        let Ok(file) = File::open(&segment.path).map(Arc::new) else { return places };
+        while let Ok(Some(found)) = find_block(&*file, offset, segment.bytes) {
             if found.header.first >= next {
                 break;
             }
-            offset = found.end;
             if found.header.first > segment.first {
-                places.push(Place { next: found.header.first, before: found.header.before });
+                places.push(Bookmark {
+                    place: Place { next: found.header.first, before: found.header.before },
+                    open: Some(OpenSegment { file: Arc::clone(&file), first: segment.first, offset }),
+                });
             }
+            offset = found.end;
         }
         places
     }
@@ -258,10 +268,10 @@ impl Segments {
     ) -> io::Result<Option<Vec<(u64, Record)>>> {
         let mut current = match open.take().filter(|open| open.first == segment.first) {
             Some(current) => current,
-            None => OpenSegment { file: File::open(&segment.path)?, first: segment.first, offset: 0 },
+            None => OpenSegment { file: File::open(&segment.path)?.into(), first: segment.first, offset: 0 },
         };
         let records = loop {
-            let Some(found) = find_block(&current.file, current.offset, segment.bytes)? else {
+            let Some(found) = find_block(&*current.file, current.offset, segment.bytes)? else {
                 if current.offset < segment.bytes {
                     self.report_damage(segment, current.offset);
                 }
@@ -274,7 +284,7 @@ impl Segments {
             if found.header.next <= next {
                 continue;
             }
-            match found.read(&current.file)? {
+            match found.read(&*current.file)? {
                 Some(mut records) => {
                     records.retain(|(number, _)| *number >= next);
                     if !records.is_empty() {

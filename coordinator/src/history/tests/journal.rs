@@ -2,7 +2,7 @@
 
 use super::{DAY, NOON, Record, all, end, endless_volume, in_segments, limits, open, record, write};
 use crate::history::{
-    Cursor, Place,
+    Bookmark, Cursor, Place,
     block::BLOCK_BYTES,
     journal::{Journal, Limits, Opened},
     volume::Volume,
@@ -62,13 +62,14 @@ fn a_history_is_divided_into_its_blocks_from_the_end_to_the_beginning() {
     let Opened { segments, start, .. } = open(dir.path(), limits(UNLIMITED));
     let (mut next, mut found) = (start.next, Vec::new());
     while let Some(first) = segments.places_before(next).first() {
-        for place in segments.places_before(next).iter().rev() {
+        for Bookmark { place, mut open } in segments.places_before(next).into_iter().rev() {
+            assert_eq!(segments.read(place.next, &mut open).unwrap()[0].0, place.next);
             let before =
                 if place.next == 1 { "0.0".to_owned() } else { format!("0.0_1.1.{}", place.next - 1) };
             assert_eq!(place.before.to_string(), before);
             found.push(place.next);
         }
-        next = first.next;
+        next = first.place.next;
     }
     assert!(found.is_sorted_by(|later, earlier| later > earlier) && found.len() > 3, "{found:?}");
     assert_eq!(found.last(), Some(&1));
