@@ -247,7 +247,7 @@ impl LogRuleEngine {
         }
         let event_bytes = EVENT_BYTES + TEXT_COPIES * line.text.len();
         let mut found = Found { matches, overflows: Vec::new(), event_bytes, needs_source: false };
-        for number in if is_parsed { rules.index.of_line(event.meta("log_type")) } else { &[] } {
+        for number in rules.index.of_line(&event, is_parsed) {
             counting.count(rules, *number, &event, &mut found);
         }
         if found.needs_source && event.source().is_some() {
@@ -284,8 +284,8 @@ impl LogRuleEngine {
                     parsers.push((stage.to_owned(), name.to_owned()));
                 }
             });
-        let candidates = if is_parsed { rules.index.of_line(event.meta("log_type")) } else { &[] };
-        let scenarios = candidates.iter().filter_map(|number| rules.scenarios.get(*number as usize));
+        let candidates = rules.index.of_line(&event, is_parsed);
+        let scenarios = candidates.filter_map(|number| rules.scenarios.get(*number as usize));
         let matching = scenarios.filter(|scenario| scenario.filter.is_true(&Scope::new(&event)));
         let mut scenarios: Vec<String> = Vec::new();
         for scenario in matching {

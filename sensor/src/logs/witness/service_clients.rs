@@ -213,7 +213,16 @@ impl ServiceClients {
 
     /// Returns whether the web server that writes a log listens at a port. `None` if its ports are not known.
     pub(in crate::logs) fn listens_at(&self, log: LogId, port: u16) -> Option<bool> {
-        Some(self.web_ports.lock().unwrap_or_else(PoisonError::into_inner).get(&log)?.contains(&port))
+        self.with_web_ports(log, |ports| Some(ports?.contains(&port)))
+    }
+
+    /// Calls a function with the ports of a log's web server, if they are known.
+    pub(in crate::logs) fn with_web_ports<T>(
+        &self,
+        log: LogId,
+        read: impl FnOnce(Option<&BTreeSet<u16>>) -> T,
+    ) -> T {
+        read(self.web_ports.lock().unwrap_or_else(PoisonError::into_inner).get(&log))
     }
 
     pub(in crate::logs) fn take_activity(&self) -> Activity {

@@ -19,8 +19,7 @@ impl LogRules {
         let mut event = Event::from_line(line);
         let is_parsed =
             self.parsers.trace(&mut event, &mut ParserMemory::default(), |_, name, _, _| finish(name));
-        let scenarios = if is_parsed { self.index.of_line(event.meta("log_type")) } else { &[] };
-        let numbers = scenarios.iter().chain(&self.index.of_jails);
+        let numbers = self.index.of_line(&event, is_parsed).chain(&self.index.of_jails);
         for scenario in numbers.filter_map(|number| self.scenarios.get(*number as usize)) {
             let _matches = match &scenario.jail {
                 Some(jail) => jail.failure_in(line).is_some(),

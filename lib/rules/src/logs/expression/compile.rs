@@ -266,7 +266,10 @@ impl<'a> Compiler<'a> {
         {
             condition = search(file, *operator, parts, place).map_err(|what| Fault::new(at, what))?;
         }
-        let is_whole = matches!(body, Some(Node::Test(..)));
+        if let (Closure::Any, Node::Lines(file), Some(body), None) = (closure, &list, &body, &condition) {
+            condition = search_networks(file, body, place);
+        }
+        let is_whole = matches!(body, Some(Node::Test(..) | Node::Call(..)));
         if let Some(search) = condition {
             if is_whole {
                 return Ok((search, Kind::Bool));
@@ -388,13 +391,12 @@ fn search(
     parts: &(Node, Node),
     place: usize,
 ) -> Result<Option<Node>, String> {
-    let is_constant = parts.0.all(&|node| !matches!(node, Node::Local(other) if *other >= place));
     let depends_on_line = parts.1.all(&|node| match node {
         Node::Local(other) => *other == place,
         Node::Call(function, _) => function.is_pure,
         other => other.is_fixed(),
     });
-    if !is_constant || !depends_on_line {
+    if !is_same_for_each_line(&parts.0, place) || !depends_on_line {
         return Ok(None);
     }
     let Some(lines) = lines_as_texts(file, &parts.1, place) else { return Ok(None) };
@@ -407,6 +409,24 @@ fn search(
         _ => return Ok(None),
     }?;
     Ok(Some(Node::Finds(Box::new(parts.0.clone()), Arc::new(search))))
+}
+
+/// Returns such a search for `{IpInRange(ADDRESS, #)}`, also after a comparison such as `len(#) > 0 &&`.
+fn search_networks(file: &DataFile, body: &Node, place: usize) -> Option<Node> {
+    let is_pure =
+        |node: &Node| node.all(&|node| !matches!(node, Node::Call(function, _) if !function.is_pure));
+    let last = match body {
+        Node::And(parts) if is_pure(body) => parts.last()?,
+        _ => body,
+    };
+    let Node::Call(function, arguments) = last else { return None };
+    let [address, Node::Local(line)] = arguments.as_slice() else { return None };
+    let is_search = function.name == "IpInRange" && *line == place && is_same_for_each_line(address, place);
+    is_search.then(|| Node::Finds(Box::new(address.clone()), Arc::new(FileSearch::networks(file.lines()))))
+}
+
+fn is_same_for_each_line(node: &Node, place: usize) -> bool {
+    node.all(&|node| !matches!(node, Node::Local(other) if *other >= place))
 }
 
 /// Whether a path is a field, the beginning of one, or an entry of a map.

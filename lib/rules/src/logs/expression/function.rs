@@ -7,7 +7,7 @@ mod text;
 mod time;
 mod xml;
 
-pub(in crate::logs) use network::parse_prefix;
+pub(in crate::logs) use network::{parse_address, parse_prefix};
 
 use super::{
     scope::Scope,

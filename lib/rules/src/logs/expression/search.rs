@@ -1,14 +1,15 @@
 //! Compares a text with all lines of a data file at once.
 
-use super::value::Value;
+use super::{function::parse_address, parse_prefix, value::Value};
 use crate::logs::{
     DataFile,
     re2::{self, LazyRegex},
 };
 use aho_corasick::{AhoCorasick, Input};
+use netguard_core::net::AddressSet;
 use regex::Regex;
 use serde::Deserialize;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// A search whose time depends on the length of the text, and not on the number of lines.
 #[derive(Debug, Clone)]
@@ -18,6 +19,7 @@ pub(super) enum FileSearch {
     Ends(AhoCorasick),
     Equals(Vec<String>),
     Matches(Regex),
+    Networks(AddressSet),
 }
 
 /// How a text is compared with the lines.
@@ -64,6 +66,11 @@ impl FileSearch {
         re2::compile(&together).map(Self::Matches)
     }
 
+    /// Prepares a search for the networks that contain an address. Lines without a prefix contain none.
+    pub(super) fn networks(lines: &[Arc<str>]) -> Self {
+        Self::Networks(lines.iter().filter_map(|line| parse_prefix(line)).collect())
+    }
+
     /// Whether the comparison is true for at least one line.
     pub(super) fn finds(&self, text: &str) -> bool {
         let longest = |lines: &AhoCorasick| lines.max_pattern_len().min(text.len());
@@ -83,6 +90,7 @@ impl FileSearch {
             }
             Self::Equals(lines) => lines.binary_search_by(|line| line.as_str().cmp(text)).is_ok(),
             Self::Matches(regex) => regex.is_match(text),
+            Self::Networks(networks) => parse_address(text).is_some_and(|address| networks.contains(address)),
         }
     }
 }

@@ -30,6 +30,7 @@ fn files() -> DataFiles {
     let mut files = DataFiles::default();
     files.insert("paths.txt", b"../etc\n.GIT\n");
     files.insert("agents.txt", b"(?i)^curl/\\d\n");
+    files.insert("networks.txt", b"192.0.2.9/25\n198.51.100.1\n::/8\n2001:db8::/32\n");
     files.insert("cves.json", br#"{"uri": "/etc/", "cve": "CVE-1"}"#);
     files.insert("tags.json", br#"{"pattern": "/etc/", "tag": "linux", "type": "contains"}"#);
     files
@@ -150,6 +151,21 @@ fn a_text_is_compared_with_all_lines_of_a_file() {
     let event = shop();
     assert!(compiled(set).is_true(&Scope::new(&event)));
     assert_eq!(event.meta("cve"), "CVE-1");
+}
+
+#[test]
+fn an_address_is_compared_with_all_networks_of_a_file() {
+    let inside = ["192.0.2.127", "::ffff:192.0.2.1", "2001:db8::7", "1::1"];
+    let outside = ["192.0.2.128", "198.51.100.1", "2001:db9::7", "x"];
+    for guard in ["", "len(#) > 0 &&"] {
+        let condition =
+            compiled(&format!("any(File('networks.txt'), {{{guard} IpInRange(evt.Meta.ip, #)}})"));
+        assert!(!condition.node.all(&|node| !matches!(node, Node::Finds(..))), "the file is compiled");
+        for address in inside.iter().chain(&outside) {
+            let event = event(&[(Section::Meta, "ip", address)]);
+            assert_eq!(condition.is_true(&Scope::new(&event)), inside.contains(address), "{address}");
+        }
+    }
 }
 
 #[test]

@@ -53,12 +53,14 @@ fn likeliest(host: &Host, finding: &Finding, now: Timestamp) -> Option<Connectio
     if !finding.is_web {
         return connections.filter(|found| !found.is_web()).min_by_key(|found| found.age);
     }
-    // Servers also listen on unusual ports, and a proxy in front of them usually does not.
-    let is_preferred = |found: &Connection| {
-        let is_own = host.witness.services.listens_at(finding.log.id(), found.port);
-        found.age <= PREFERRED_FOR && is_own.is_some_and(|is_own| is_own || found.is_web())
-    };
-    connections
-        .filter(|found| AccountService::at_port(found.port).is_none() && !found.is_ssh)
-        .min_by_key(|found| (!is_preferred(found), found.age, !found.is_web()))
+    host.witness.services.with_web_ports(finding.log.id(), |own_ports| {
+        // Servers also listen on unusual ports, and a proxy in front of them usually does not.
+        let is_preferred = |found: &Connection| {
+            found.age <= PREFERRED_FOR
+                && own_ports.is_some_and(|own| own.contains(&found.port) || found.is_web())
+        };
+        connections
+            .filter(|found| AccountService::at_port(found.port).is_none() && !found.is_ssh)
+            .min_by_key(|found| (!is_preferred(found), found.age, !found.is_web()))
+    })
 }

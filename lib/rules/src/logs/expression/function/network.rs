@@ -51,20 +51,20 @@ pub(super) const FUNCTIONS: &[Function] = &[
     },
 ];
 
-fn address(text: &str) -> Option<IpAddr> {
+pub(in crate::logs) fn parse_address(text: &str) -> Option<IpAddr> {
     text.parse().ok().map(|address: IpAddr| address.to_canonical())
 }
 
 fn is_address<'a>(arguments: &mut Arguments<'a>, _: &Scope<'a>) -> Outcome<'a> {
-    Ok(Value::Bool(address(&arguments.text(0)?).is_some()))
+    Ok(Value::Bool(parse_address(&arguments.text(0)?).is_some()))
 }
 
 fn is_ipv4<'a>(arguments: &mut Arguments<'a>, _: &Scope<'a>) -> Outcome<'a> {
-    Ok(Value::Bool(address(&arguments.text(0)?).is_some_and(|address| address.is_ipv4())))
+    Ok(Value::Bool(parse_address(&arguments.text(0)?).is_some_and(|address| address.is_ipv4())))
 }
 
 fn is_ipv6<'a>(arguments: &mut Arguments<'a>, _: &Scope<'a>) -> Outcome<'a> {
-    Ok(Value::Bool(address(&arguments.text(0)?).is_some_and(|address| address.is_ipv6())))
+    Ok(Value::Bool(parse_address(&arguments.text(0)?).is_some_and(|address| address.is_ipv6())))
 }
 
 /// Parses a prefix. Bits after its length are ignored.
@@ -78,8 +78,9 @@ pub(in crate::logs) fn parse_prefix(text: &str) -> Option<Prefix> {
 /// Invalid addresses and prefixes result in false.
 fn is_in_prefix<'a>(arguments: &mut Arguments<'a>, _: &Scope<'a>) -> Outcome<'a> {
     let (text, range) = (arguments.text(0)?, arguments.text(1)?);
-    let is_in =
-        address(&text).zip(parse_prefix(&range)).is_some_and(|(address, prefix)| prefix.contains(address));
+    let is_in = parse_address(&text)
+        .zip(parse_prefix(&range))
+        .is_some_and(|(address, prefix)| prefix.contains(address));
     Ok(Value::Bool(is_in))
 }
 
