@@ -113,7 +113,7 @@ fn the_fourth_name_blocks_a_stranger_and_no_user() {
 fn refused_keys_leave_room_for_ssh_copy_id() {
     assert_eq!(blocks(&lines(0..40, |n| key(n, "ann"))), NOBODY, "ssh-copy-id");
     assert_eq!(blocks(&lines(0..99, |n| sshd(n * 60, "Connection closed by @"))), NOBODY, "a monitor");
-    assert_eq!(blocks(&lines(0..11, |n| key(n * 3_000, "root"))), SSH);
+    assert_eq!(blocks(&lines(0..9, |n| key(n * 3_000, "root"))), SSH);
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn a_guesser_at_a_form_that_always_redirects_is_blocked_and_neither_a_class_nor_
 #[test]
 fn patient_guessers_at_wordpress_are_blocked_and_neither_apps_nor_the_monitor_of_a_user() {
     let posts = |path: &str, pause| lines(1..100, |n| bare(n * pause, &format!("POST {path}"), 200));
-    assert_eq!(blocked_at_line(&posts("/xmlrpc.php", 15)), Some(5));
+    assert_eq!(blocked_at_line(&posts("/xmlrpc.php", 15)), Some(4));
     assert_eq!(blocked_at_line(&posts("/wp-login.php", 21)), Some(10));
     assert_eq!(blocks(&posts("/xmlrpc.php", 60).replace("Mozilla", "Jetpack")), NOBODY);
     assert_eq!(blocks(&posts("/xmlrpc.php", 1).replace("Mozilla", "Jetpack")), WEB);

@@ -68,7 +68,7 @@ fn every_version_blocks_at_the_fourth_name_with_keys_and_with_passwords() {
 fn every_version_counts_a_connection_once() {
     for version in VERSIONS {
         for (user, passwords, expected) in
-            [(User::Unknown, 0, 11), (User::Unknown, 3, 11), (User::Existing, 1, 8), (User::Existing, 3, 8)]
+            [(User::Unknown, 0, 9), (User::Unknown, 3, 9), (User::Existing, 1, 8), (User::Existing, 3, 8)]
         {
             let after = blocked_after(|n| connection(version, n * 100, ("ann", user), passwords));
             // Without a name in the last line of a connection, it counts when the next one begins.
