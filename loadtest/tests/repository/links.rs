@@ -104,9 +104,12 @@ fn the_manual_has_every_page() {
     let (pages, docs) = (pages(), root().join("docs"));
     let mut listed = targets(&pages[&docs.join("SUMMARY.md")]);
     listed.push("SUMMARY.md".to_owned());
+    // The architecture lists the design decisions.
+    let decisions = targets(&pages[&docs.join("architecture.md")]);
+    listed.extend(decisions.into_iter().filter(|target| target.starts_with("adr/")));
     let names = pages.keys().filter_map(|page| page.strip_prefix(&docs).ok()?.to_str());
     let missing: Vec<_> = names.filter(|name| !listed.iter().any(|known| known == name)).collect();
-    assert!(missing.is_empty(), "add these to docs/SUMMARY.md: {missing:?}");
+    assert!(missing.is_empty(), "add these to docs/SUMMARY.md or docs/architecture.md: {missing:?}");
 }
 
 #[test]
