@@ -94,7 +94,7 @@ pub struct Connection {
     /// `netguard run`; root on a coordinator needs none]
     #[arg(long, global = true, help_heading = GLOBAL_OPTIONS, env = "NETGUARD_IDENTITY", value_name = "DIR")]
     pub identity: Option<PathBuf>,
-    /// Directory that this host was set up with, if it is not the usual one
+    /// Directory that this host was set up with, if it is not the default one
     #[arg(long, global = true, help_heading = GLOBAL_OPTIONS, env = "NETGUARD_DATA_DIR", value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// Output format
@@ -103,7 +103,7 @@ pub struct Connection {
     /// Accept the answer of one coordinator without confirmation that it is current
     #[arg(long, global = true, help_heading = GLOBAL_OPTIONS)]
     pub stale: bool,
-    /// Show what the command would change and which sources, hosts and people it affects, without changing anything
+    /// Show what the command would change and which sources, hosts and users it affects, without changing anything
     #[arg(long, global = true, help_heading = GLOBAL_OPTIONS)]
     pub preview: bool,
     /// Show whole tables, also if they are wider than the terminal
@@ -111,22 +111,22 @@ pub struct Connection {
     pub wide: bool,
 }
 
-/// Selects the decisions to lift together: those that match every option given.
+/// Selects the decisions to remove together: those that match every option given.
 #[derive(Debug, Clone, Args)]
 pub struct DecisionFilter {
     /// Every decision based on evidence of this sensor alone, or mainly
     #[arg(long, value_name = "ID")]
     pub sensor: Option<String>,
-    /// Every decision for this kind alone, such as port_scan
+    /// Every decision for this detection alone, such as port_scan
     #[arg(long)]
     pub kind: Option<String>,
-    /// Every decision made within this time, including those of people
+    /// Every decision made within this time, including those of users
     #[arg(long, value_parser = parse_seconds, value_name = "DURATION")]
     pub since: Option<u64>,
     /// Every decision from this origin
     #[arg(long, value_enum)]
     pub origin: Option<OriginName>,
-    /// Lift the decisions; without this option they are only shown
+    /// Remove the decisions; without this option they are only shown
     #[arg(long)]
     pub yes: bool,
 }
@@ -262,7 +262,7 @@ pub enum Command {
         #[command(subcommand)]
         command: Option<AdminCommand>,
     },
-    /// Give people an account for the web console
+    /// Manage the users of the web console
     #[command(after_help = "Example:\n  netguard people add alice --role owner")]
     People {
         #[command(subcommand)]
@@ -309,13 +309,13 @@ pub enum Command {
         #[arg(long, conflicts_with_all = ["throttle", "ports", "except_allowed"])]
         outgoing: bool,
     },
-    /// Lift a block, for example after a false positive
+    /// Remove a block, for example after a false positive
     #[command(
         after_help = "Examples:\n  netguard unblock 203.0.113.7\n  netguard unblock 203.0.113.0/24   # every decision within\n  netguard unblock 6f0c1a…          # one decision by its id\n  netguard unblock --sensor web-1      # shows what only web-1 saw\n  netguard unblock --kind port_scan --since 2h --yes"
     )]
     #[command(visible_alias = "unban")]
     Unblock {
-        /// Address or prefix (lifts every decision within it), or the id of one decision
+        /// Address or prefix (removes every decision within it), or the id of one decision
         #[arg(
             id = "what",
             value_name = "TARGET",
@@ -328,11 +328,11 @@ pub enum Command {
         /// Reason, for the record
         #[arg(long, default_value = "")]
         reason: String,
-        /// Lift only what was imported with this reason for exactly this address or prefix; it stays blocked while there are other
+        /// Remove only what was imported with this reason for exactly this address or prefix; it stays blocked while there are other
         /// reasons. It is no error if there is no such import. Given several times, the first reason that exists is used
         #[arg(long, value_name = "REASON", requires = "what")]
         only: Vec<String>,
-        /// Lift only the decisions about exactly this prefix, and none within it
+        /// Remove only the decisions about exactly this prefix, and none within it
         #[arg(long, requires = "what", conflicts_with = "only")]
         exact: bool,
     },
@@ -435,7 +435,7 @@ pub enum Command {
         #[command(subcommand)]
         command: Option<HoneytokenCommand>,
     },
-    /// Show, train and activate the models that learn what is usual for this fleet
+    /// Show, train and activate the models that learn the baseline of this fleet
     #[command(after_help = "Example:\n  netguard models")]
     Models {
         #[command(subcommand)]
@@ -622,7 +622,7 @@ pub enum Command {
         /// Reason for every entry, instead of the list's own
         #[arg(long, default_value = "")]
         reason: String,
-        /// Kind of detection to record, such as brute_force
+        /// Detection to record, such as brute_force
         #[arg(long, default_value = "")]
         kind: String,
         /// Limit the rate of new connections instead of dropping all packets

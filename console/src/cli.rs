@@ -27,7 +27,7 @@ const CONFIG: &str = "/etc/netguard/console.yaml";
 /// Maximum time for a graceful stop: the last responses.
 const DRAIN: Duration = Duration::from_secs(15);
 
-/// Shows the cluster to people in a browser, and serves an HTTP API to programs.
+/// Shows the cluster to users in a browser, and serves an HTTP API to programs.
 #[derive(Debug, Parser)]
 #[command(name = "netguard-console", version)]
 pub struct Cli {
@@ -39,7 +39,7 @@ pub struct Cli {
 enum Command {
     /// Join a cluster with a token from `netguard token create --role console`
     Enroll(Enroll),
-    /// Serve people and programs until stopped
+    /// Serve users and programs until stopped
     Run(Run),
 }
 
@@ -65,10 +65,10 @@ struct Run {
     /// Directory of the console's identity [default: /var/lib/netguard/console]
     #[arg(long, env = "NETGUARD_CONSOLE_DATA_DIR")]
     data_dir: Option<PathBuf>,
-    /// Address of the listener for people and programs [default: 127.0.0.1:7445]
+    /// Address of the listener for users and programs [default: 127.0.0.1:7445]
     #[arg(long, env = "NETGUARD_CONSOLE_LISTEN", value_name = "ADDR:PORT")]
     listen: Option<SocketAddr>,
-    /// The address that people open, such as https://netguard.example.org
+    /// The address that users open, such as https://netguard.example.org
     #[arg(long, env = "NETGUARD_CONSOLE_URL", value_name = "URL")]
     public_url: Option<String>,
     /// Address of the listener for health checks and metrics [default: 127.0.0.1:9448]

@@ -28,11 +28,11 @@ pub struct ConsoleConfig {
     pub coordinators: Vec<String>,
     /// Directory for the console's identity, which is all that it stores.
     pub data_dir: PathBuf,
-    /// Address of the listener for people and programs. It speaks HTTP on loopback, and HTTPS everywhere else.
+    /// Address of the listener for users and programs. It speaks HTTP on loopback, and HTTPS everywhere else.
     pub listen: SocketAddr,
     /// The certificate for HTTPS. Without one, the console makes its own at each start, about which browsers warn.
     pub tls: Option<TlsFiles>,
-    /// The address that people open, such as `https://netguard.example.org`. Links begin with it, and the console then answers at no
+    /// The address that users open, such as `https://netguard.example.org`. Links begin with it, and the console then answers at no
     /// other name.
     pub public_url: Option<String>,
     /// The reverse proxies whose `X-Forwarded-For` names the browser.

@@ -31,7 +31,7 @@ impl ConsoleMetrics {
         let registry = registry.sub_registry_with_prefix("console");
         registry.register(
             "responses",
-            "Responses to people and programs, by HTTP status",
+            "Responses to users and programs, by HTTP status",
             self.responses.clone(),
         );
         registry.register(

@@ -33,7 +33,7 @@ use serde_json::{Value, json};
 
 const STIX_JSON: &str = "application/stix+json;version=2.1";
 const CHALLENGE: &str = "Basic realm=\"NetGuard\", Bearer";
-const NO_TOKEN: &str = "send an API token as the password, or as `Authorization: Bearer TOKEN`. People create them on the page Account";
+const NO_TOKEN: &str = "send an API token as the password, or as `Authorization: Bearer TOKEN`. Users create them on the page Account";
 
 /// A view of the shared blocks.
 struct Collection {

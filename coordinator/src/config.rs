@@ -95,7 +95,7 @@ pub struct Config {
     pub longest_certificate: HumanDuration,
     /// Signed heads of the audit trail, which prove that nobody has changed it.
     pub audit: AuditConfig,
-    /// How people sign in to the console, besides passwords.
+    /// How users sign in to the console, besides passwords.
     pub sign_in: SignInConfig,
     /// Whether the program gives up the rights that it does not need while it runs.
     pub sandbox: Sandbox,

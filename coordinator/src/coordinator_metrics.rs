@@ -54,7 +54,7 @@ impl AccessMetrics {
         let registry = &mut metrics.registry;
         registry.register("calls_refused", "Calls refused before any handler", access.refused.clone());
         registry.register("enrolments", "Attempts to enrol or renew, by outcome", access.enrolments.clone());
-        registry.register("sign_ins", "Attempts of people to sign in, by outcome", access.sign_ins.clone());
+        registry.register("sign_ins", "Attempts of users to sign in, by outcome", access.sign_ins.clone());
         access
     }
 
@@ -114,7 +114,7 @@ impl Collector for ClusterCollector {
             ),
             (
                 "new_decisions_last_minute",
-                "Automatic decisions that began to act within the last minute: about proven sources, about sources that may be forged, or shields, whichever are most",
+                "Automatic decisions that began to act within the last minute: about proven sources, about sources that may be forged, or flood filters, whichever are most",
                 ledger.count_new_decisions(wall_clock::now()),
             ),
             (

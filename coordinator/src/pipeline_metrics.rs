@@ -94,7 +94,7 @@ impl PipelineMetrics {
         );
         registry.register(
             "coordinator_detections",
-            "Proposed decisions and reported detections of this judge, by the strongest kind",
+            "Proposed decisions and reported detections of this judge, by the strongest detection",
             metrics.detections.family.clone(),
         );
         registry.register(

@@ -36,7 +36,7 @@ pub struct RelayConfig {
     pub metrics: SocketAddr,
     /// The systems that get all events.
     pub outputs: Vec<OutputConfig>,
-    /// The channels through which people are notified of alerts.
+    /// The channels through which users are notified of alerts.
     pub alerts: Vec<ChannelConfig>,
     /// A web address that is called every minute, so that an external service detects an outage of the whole cluster.
     pub heartbeat: Option<HeartbeatConfig>,

@@ -122,7 +122,7 @@ async fn test(output: &OutputConfig, number: u64, installation: &Arc<str>) -> Re
     let mut sink = target.connect().map_err(|error| format!("{error:#}"))?;
     if target.is_cache() || !target.selects(&event) {
         sink.check().await?;
-        return Ok("the target answers and accepts the credentials; it gets no made-up event".to_owned());
+        return Ok("the target answers and accepts the credentials; it gets no synthetic event".to_owned());
     }
     match deliver(sink.as_mut(), target.format().as_ref(), &event).await {
         Outcome::Delivered | Outcome::Held => Ok(format!("the target has the event {}", event.id())),

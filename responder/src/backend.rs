@@ -58,7 +58,7 @@ fn unshieldable_reason(element: &Element) -> Option<String> {
         )),
         Protocol::TCP | Protocol::UDP | Protocol::ICMP | Protocol::ICMPV6 => None,
         protocol => Some(format!(
-            "only TCP and UDP services, and hosts under an ICMP flood, can be shielded; {protocol} to {service} cannot be limited"
+            "only TCP and UDP services, and hosts under an ICMP flood, can get a flood filter; {protocol} to {service} cannot be limited"
         )),
     }
 }

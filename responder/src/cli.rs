@@ -64,7 +64,7 @@ enum Command {
         #[command(flatten)]
         places: Directories,
     },
-    /// Lift the blocks of an address on this host only; needs no coordinator
+    /// Remove the blocks of an address on this host only; needs no coordinator
     Unblock {
         #[command(flatten)]
         unblock: crate::local::Unblock,

@@ -199,7 +199,7 @@ impl Request {
                 );
             } else {
                 say!(
-                    "It is lifted on this host only, and --undo takes that back. To lift it on all hosts, run `netguard unblock {address}` on a coordinator."
+                    "It is unblocked on this host only, and --undo takes that back. To unblock it on all hosts, run `netguard unblock {address}` on a coordinator."
                 );
             }
         }

@@ -93,7 +93,7 @@ impl ResponderMetrics {
         self.register_protection(registry);
         registry.register(
             "condition",
-            "1 while this condition needs an operator's attention; `netguard status` explains it and how to solve it",
+            "1 while this problem needs an operator's attention; `netguard status` explains it and how to solve it",
             self.conditions.clone(),
         );
     }

@@ -76,7 +76,7 @@ class Fleet:
         return [host for host in self.hosts if host not in self.coordinators + self.members]
 
     def join(self) -> None:
-        expect("access rules, policy, feeds, packs and people end", self.enter(self.pick(self.alone()), "host"))
+        expect("access rules, policy, feeds, packs and users end", self.enter(self.pick(self.alone()), "host"))
 
     def join_as_coordinator(self) -> None:
         host = self.pick(self.alone())

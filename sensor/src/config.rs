@@ -38,7 +38,7 @@ pub struct SensorConfig {
     /// as `!veth-mgmt`. `lo` is captured only where it is named; it shows requests that a proxy on this host forwards
     /// without encryption.
     pub interfaces: Vec<String>,
-    /// Directory of the sensor's identity, and of what it learned about the usual traffic of monitored hosts.
+    /// Directory of the sensor's identity, and of the baselines that it learned for monitored hosts.
     pub data_dir: PathBuf,
     /// Address of the listener for metrics and health.
     pub metrics: SocketAddr,

@@ -48,7 +48,7 @@ impl Admin {
         name: Option<&str>,
     ) -> anyhow::Result<Option<String>> {
         let listed = self.json(&["people", "list"]).await?;
-        let people = listed["people"].as_array().context("the coordinator sent no list of people")?;
+        let people = listed["people"].as_array().context("the coordinator sent no list of users")?;
         let is_unused = |person: &Value| person["name"] == FIRST_PERSON && person["has_password"] == false;
         let Some(name) = name.or(people.iter().all(is_unused).then_some(FIRST_PERSON)) else {
             return Ok(None);

@@ -69,7 +69,7 @@ pub struct StandaloneConfig {
     pub events: EventsConfig,
     /// The systems that get all events.
     pub outputs: Vec<OutputConfig>,
-    /// The channels through which people are notified of alerts. The coordinators of a fleet share theirs.
+    /// The channels through which users are notified of alerts. The coordinators of a fleet share theirs.
     pub alerts: Vec<ChannelConfig>,
     /// The names of shared channels to end, after the coordinator that declared them is gone.
     pub removed_channels: Vec<String>,
@@ -134,7 +134,7 @@ pub struct StandaloneConfig {
     pub bouncer_listen: Option<SocketAddr>,
     /// Certificate of the bouncers' listener, instead of the coordinator's own.
     pub bouncer_tls: Option<bouncers::Tls>,
-    /// How people sign in to the console, besides passwords.
+    /// How users sign in to the console, besides passwords.
     pub sign_in: SignInConfig,
     /// Signed heads of the audit trail, which prove that nobody has changed it.
     pub audit: AuditConfig,
@@ -200,7 +200,7 @@ pub struct ConsoleOptions {
     pub listen: Option<SocketAddr>,
     /// The certificate for HTTPS.
     pub tls: Option<TlsFiles>,
-    /// The address that people open.
+    /// The address that users open.
     pub public_url: Option<String>,
     /// The reverse proxies whose `X-Forwarded-For` names the browser.
     pub trusted_proxies: Vec<Prefix>,

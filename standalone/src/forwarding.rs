@@ -25,10 +25,7 @@ const TASKS: [(&str, &str); 6] = [
     ("Get started", "replay run enforce sign-in migrate"),
     ("Every day", EVERYDAY_COMMANDS),
     ("Protect more", "policy proxy-config access feeds import packs decoys honeytoken suspects models"),
-    (
-        "Several hosts and people",
-        "init join token coordinators config people login admins api-tokens outputs",
-    ),
+    ("Several hosts and users", "init join token coordinators config people login admins api-tokens outputs"),
     ("What happened", "events audit rollouts"),
     ("When something is wrong", "doctor panic resume backup restore recover support stop start leave"),
 ];
@@ -54,7 +51,7 @@ fn admin_command() -> Command {
         .mut_subcommand("suspects", |command| command.subcommand(Trace::command()))
         .mut_subcommand("explain", |command| command.arg(local.clone()))
         .mut_subcommand("unblock", |command| {
-            command.arg(local.clone()).arg(flag(UNDO, "Enforce again what was lifted only on this host"))
+            command.arg(local.clone()).arg(flag(UNDO, "Enforce again what was unblocked only on this host"))
         })
 }
 

@@ -59,7 +59,7 @@ pub enum AlertCommand {
         /// Its id, as `alerts silences` shows it
         id: u64,
     },
-    /// List the channels through which people are notified
+    /// List the channels through which users are notified
     Channels,
     /// Remove a channel that was added in the web console or by the API
     RemoveChannel {
@@ -80,7 +80,7 @@ pub enum AlertCommand {
 // An option with an empty value, as of a variable that is not set, would select more alerts than were meant.
 #[derive(Debug, Clone, Args)]
 pub struct SilenceArgs {
-    /// Only this kind, such as port_scan or agent_gone
+    /// Only this detection or problem, such as port_scan or agent_gone
     #[arg(long, required_unless_present_any = ["source", "host"], value_parser = NonEmptyStringValueParser::new())]
     pub kind: Option<String>,
     /// Only attacks from this address or prefix

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub enum ConfigCommand {
-    /// Print policy, allowlist, feeds, rule packs, people, bouncers and labels as one file, without secrets
+    /// Print policy, allowlist, feeds, rule packs, users, bouncers and labels as one file, without secrets
     Export {
         /// Write it there [default: standard output]
         file: Option<PathBuf>,

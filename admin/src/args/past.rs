@@ -12,10 +12,10 @@ pub struct SelectionArgs {
     /// Only sources that overlap this address or prefix
     #[arg(long, value_name = "ADDRESS")]
     pub source: Option<String>,
-    /// Only decisions with evidence of this kind, such as port_scan
+    /// Only decisions with evidence of this detection, such as port_scan
     #[arg(long)]
     pub kind: Option<String>,
-    /// Only this group of kinds
+    /// Only this group of detections
     #[arg(long, value_parser = PossibleValuesParser::new(Category::ALL.map(Category::name)))]
     pub category: Option<String>,
     /// Only sources in this country, such as NL
@@ -54,7 +54,7 @@ pub struct BlocklistArgs {
     /// Only decisions from this origin
     #[arg(long, value_enum)]
     pub origin: Option<OriginName>,
-    /// Only decisions in which all these words occur, in any case: in the target, reasons, kinds, service, network, sensors or id
+    /// Only decisions in which all these words occur, in any case: in the target, reasons, detections, service, network, sensors or id
     #[arg(long, default_value = "", value_name = "WORDS")]
     pub search: String,
     /// Only decisions with evidence of this sensor

@@ -27,9 +27,9 @@ impl PersonRole {
 
 #[derive(Debug, Clone, Subcommand)]
 pub enum PeopleCommand {
-    /// Add a person, and print a link with which they sign in once and choose a password
+    /// Add a user, and print a link with which they sign in once and choose a password
     #[command(
-        after_help = "Example:\n  netguard people add alice --role owner\n\nPass the link on where others cannot read it: the first person to open it is signed in. People with an account at your OpenID Connect provider need no link, see `sign_in` in the coordinators' configuration."
+        after_help = "Example:\n  netguard people add alice --role owner\n\nPass the link on where others cannot read it: the first person to open it is signed in. Users with an account at your OpenID Connect provider need no link, see `sign_in` in the coordinators' configuration."
     )]
     Add {
         /// Name for signing in, and in the audit trail
@@ -56,7 +56,7 @@ pub enum PeopleCommand {
         /// Name of the person
         name: String,
     },
-    /// Change what a person may do, from this moment on
+    /// Change what a user may do, from this moment on
     Role {
         /// Name of the person
         name: String,
@@ -64,22 +64,22 @@ pub enum PeopleCommand {
         #[arg(value_enum)]
         role: PersonRole,
     },
-    /// Sign a person out everywhere, and refuse new sign-ins and API tokens
+    /// Sign a user out everywhere, and refuse new sign-ins and API tokens
     Disable {
         /// Name of the person
         name: String,
     },
-    /// Let a disabled person sign in again
+    /// Let a disabled user sign in again
     Enable {
         /// Name of the person
         name: String,
     },
-    /// Remove a person with all sessions and API tokens
+    /// Remove a user with all sessions and API tokens
     Remove {
         /// Name of the person
         name: String,
     },
-    /// Sign a person out in all browsers
+    /// Sign a user out in all browsers
     SignOut {
         /// Name of the person
         name: String,

@@ -88,7 +88,7 @@ pub enum PolicyCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum AllowlistCommand {
-    /// Exempt an address, prefix or DNS name from blocking, and lift what blocks it now
+    /// Exempt an address, prefix or DNS name from blocking, and unblock it now
     #[command(
         after_help = "Examples:\n  netguard allowlist add 198.51.100.0/24 --reason 'office' --ttl 30d\n  netguard allowlist add --from allowlist.json   # saved with `-o json allowlist list`"
     )]
@@ -147,7 +147,7 @@ pub enum RolloutCommand {
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// Lift all decisions of a rollout
+    /// Remove all decisions of a rollout
     Revert {
         /// Its id, as `rollouts list` shows it
         id: u64,

@@ -9,7 +9,7 @@ pub enum SuspectCommand {
         after_help = "Examples:\n  netguard suspects expect 203.0.113.9:7000 --reason 'licence server'\n  netguard suspects expect scan --host audit-1 --owner crawler.service\n  netguard suspects expect first-day --host web-2"
     )]
     Expect {
-        /// IP address or DNS name, with or without a port; a kind of sign such as scan or mail; or first-day for the present entries of a host's first day
+        /// IP address or DNS name, with or without a port; a type of indicator such as scan or mail; or first-day for the present entries of a host's first day
         peer: String,
         /// Only for this user, systemd unit or container:NAME
         #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
@@ -18,7 +18,7 @@ pub enum SuspectCommand {
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// Let the signs of an expected peer count again
+    /// Let the indicators of an expected peer count again
     #[command(after_help = "Example:\n  netguard suspects unexpect 203.0.113.9:7000")]
     Unexpect {
         /// Peer as `suspects` lists it

@@ -87,7 +87,10 @@ impl View for AlertDetails {
                     let command = format!("kubectl describe pod -n {namespace} {name}");
                     return Some(("what to do", format!("`{command}` shows what this pod runs")));
                 }
-                return Some(("what to do", format!("`netguard suspects --host {host}` shows all signs")));
+                return Some((
+                    "what to do",
+                    format!("`netguard suspects --host {host}` shows all indicators"),
+                ));
             }
             let host = alert.host.as_ref().filter(|_| alert.kind == "intel")?;
             Some((

@@ -51,6 +51,6 @@ pub(super) async fn block(
         all.notes.extend(written.notes);
     }
     all.outcome =
-        format!("{whole} without its allowed addresses; `netguard unblock {whole}` lifts all of these");
+        format!("{whole} without its allowed addresses; `netguard unblock {whole}` removes all of these");
     if output.is_preview { Ok(()) } else { output.show(&WriteResult::from(all)) }
 }

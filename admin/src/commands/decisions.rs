@@ -135,7 +135,7 @@ pub(super) async fn unblock_imported(
     let is_there = |only: &&String| decisions.iter().any(|decision| decision.is_imported_for(only));
     let Some(only) = only.iter().find(is_there) else {
         output.remark(&format!(
-            "nothing was imported for {target} with this reason, so there is nothing to lift"
+            "nothing was imported for {target} with this reason, so there is nothing to unblock"
         ));
         return Ok(());
     };

@@ -96,7 +96,7 @@ fn score_table(decision: &Decision) -> String {
             format!("{:.1}", part.points),
         ]
     });
-    let parts = table(["KIND", "MEASURED", "THRESHOLD", "WEIGHT", "SENSORS", "POINTS"], rows);
+    let parts = table(["DETECTION", "MEASURED", "THRESHOLD", "WEIGHT", "SENSORS", "POINTS"], rows);
     format!("\n\nscore {:.1}\n{parts}", decision.score)
 }
 

@@ -127,7 +127,7 @@ fn next_step(leading: Option<&ExplainedDecision>, left_out: usize) -> String {
             // The name of a network would also lift all decisions within it.
             let is_address = decision.target.parse().is_ok_and(|prefix: Prefix| prefix.is_host());
             let subject = if is_address { &decision.target } else { &decision.id };
-            format!("`netguard unblock {}` lifts it. {more}", escape::one_line(subject))
+            format!("`netguard unblock {}` removes it. {more}", escape::one_line(subject))
         }
         None if leading.is_some() || left_out > 0 => more,
         None => String::new(),
@@ -181,7 +181,7 @@ mod tests {
                 "seen by    web-1",
                 "firewalls  effective on 1 of 2 hosts; unknown on web-2: not connected",
                 "note       8 lines, such as user=alice",
-                "`netguard unblock 203.0.113.7` lifts it. --verbose shows all details.",
+                "`netguard unblock 203.0.113.7` removes it. --verbose shows all details.",
             ]
         );
     }

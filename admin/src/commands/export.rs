@@ -32,7 +32,7 @@ pub(super) async fn run(
         VerbName::Throttle => Verb::Throttle,
         VerbName::Shield => {
             return Err(Failure::usage(
-                "shields protect services and name no source addresses: export `block` or `throttle`",
+                "flood filters (`shield`) protect services and name no source addresses: export `block` or `throttle`",
             ));
         }
     };

@@ -158,7 +158,7 @@ pub(super) async fn import(
     output.show(&imported)?;
     if imported.without_room > 0 {
         return Err(Failure::Refused(format!(
-            "the list {} cut: there is no room for {} of its entries; import a shorter list, or lift other decisions \
+            "the list {} cut: there is no room for {} of its entries; import a shorter list, or remove other decisions \
              with `netguard unblock`",
             if imported.dry_run { "would be" } else { "was" },
             imported.without_room

@@ -90,7 +90,9 @@ impl View for Suspects {
         let mut parts: Vec<_> = self.suspects.iter().map(|suspect| describe(suspect, now)).collect();
         if parts.is_empty() {
             let rest = if self.expected.is_empty() { "" } else { ", apart from what is expected" };
-            parts.push(format!("no signs of a compromise in the last week, and no activity to review{rest}"));
+            parts.push(format!(
+                "no indicators of compromise in the last week, and no activity to review{rest}"
+            ));
         }
         if !self.expected.is_empty() {
             let rows = self.expected.iter().map(|it| {

@@ -47,7 +47,7 @@ pub(super) async fn lift_selected(
     list.decisions.retain(|decision| matches_filter(&filter, decision, now));
     let ids: Vec<String> = list.decisions.iter().map(|decision| decision.id.clone()).collect();
     if ids.is_empty() {
-        output.remark("no decision matches, so there is nothing to lift");
+        output.remark("no decision matches, so there is nothing to unblock");
         if filter.sensor.is_some() {
             output.remark(if is_unknown {
                 "a misspelt sensor matches nothing either: check its name with `netguard sensors`"

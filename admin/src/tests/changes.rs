@@ -139,7 +139,7 @@ async fn selected_decisions_are_shown_first_and_lifted_together_with_yes() {
         (5, "000102030405060708090a0b0c0d0e0f", "mistake")
     );
     let (code, _, err) = run(&[&fake.address], &["unblock", "--since", "1h", "--yes"]).await;
-    assert_eq!((code, err.as_str()), (0, "no decision matches, so there is nothing to lift\n"));
+    assert_eq!((code, err.as_str()), (0, "no decision matches, so there is nothing to unblock\n"));
 }
 
 #[tokio::test]
@@ -147,7 +147,7 @@ async fn decisions_of_the_last_hour_are_selected_by_the_clock_of_the_cluster() {
     let fake = FakeCoordinator::start().await;
     let select = async || run(&[&fake.address], &["unblock", "--since", "1h"]).await;
     let (code, _, err) = select().await;
-    assert_eq!((code, err.as_str()), (0, "no decision matches, so there is nothing to lift\n"));
+    assert_eq!((code, err.as_str()), (0, "no decision matches, so there is nothing to unblock\n"));
     // The decisions were made at this time, years ago by the clock of this host.
     fake.answer_in_past();
     let (code, text, err) = select().await;

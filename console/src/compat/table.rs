@@ -184,11 +184,7 @@ pub(super) static ROUTES: &[OlderRoute] = &[
         "/api/v1/config",
         Own(answers::apply_policy, "changes the settings of the policy that the body has"),
     ),
-    post(
-        PROJECT,
-        "/api/auth/signup",
-        Refused(StatusCode::FORBIDDEN, "owners add people, on the page People"),
-    ),
+    post(PROJECT, "/api/auth/signup", Refused(StatusCode::FORBIDDEN, "owners add users, on the page Users")),
     get(PROJECT, "/api/docs/swagger/", Documentation),
     get(PROJECT, "/api/live/threats/", Events("decision,warning,detection")),
     get(PROJECT, "/api/live/alerts/", Events("warning,detection,condition,not_effective")),

@@ -104,7 +104,7 @@ pub(super) struct DecisionList {
     verb: Option<Verb>,
     /// Who or what decided.
     origin: Option<Origin>,
-    /// A kind of detection, such as `port_scan`.
+    /// A detection, such as `port_scan`.
     kind: String,
     /// A sensor whose evidence contributed.
     sensor: String,

@@ -23,7 +23,7 @@ pub(super) struct ReportQuery {
     top: u32,
     /// An address or prefix that the source overlaps.
     source: String,
-    /// A kind of detection, such as `port_scan`.
+    /// A detection, such as `port_scan`.
     kind: String,
     /// `guessing`, `scans`, `web`, `floods`, `other` or `manual`.
     category: String,

@@ -8,7 +8,7 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Expectation {
-    /// An IP address or DNS name, with or without a port, a kind of sign such as `scan`, or `first-day`.
+    /// An IP address or DNS name, with or without a port, a type of indicator such as `scan`, or `first-day`.
     peer: String,
     /// Only for this host.
     #[serde(default)]

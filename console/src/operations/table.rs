@@ -98,7 +98,7 @@ operations! {
     change POST "/alerts/{id}/resolve" resolve_alert = alerts::resolve; ResolveAlert []
         "Ends an alert, and records what it was."
     read GET "/channels" list_channels = alerts::list_channels; ListChannels []
-        "Lists the channels through which people are notified, and the alerts that each gets."
+        "Lists the channels through which users are notified, and the alerts that each gets."
     change PUT "/channels/{name}" set_channel = alerts::set_channel; SetChannel []
         "Adds a channel for alerts, or replaces one that was added."
     forward DELETE "/channels/{name}" remove_channel = Change::RemoveChannel; RemoveChannel []
@@ -108,7 +108,7 @@ operations! {
     forward POST "/silences" silence_alerts = Change::SilenceAlerts; SilenceAlerts []
         "Stops notifications about some alerts for a time."
     forward DELETE "/silences/{id}" end_silence = Change::EndSilence; EndSilence []
-        "Notifies people again."
+        "Notifies users again."
 
     read GET "/feeds" list_feeds = intel::list_feeds; ListFeeds []
         "Lists the feeds with their states."
@@ -143,11 +143,11 @@ operations! {
         "Accepts that a new database changes much of a country or an autonomous system."
 
     read GET "/suspects" list_suspects = suspects::list; ListSuspects []
-        "Lists your own hosts that show signs of a compromise, the most suspect first."
+        "Lists your own hosts that show indicators of compromise, the most suspect first."
     change POST "/suspects/expect" expect_peer = suspects::expect; ExpectPeer []
-        "Marks a peer as expected, so that its signs do not count."
+        "Marks a peer as expected, so that its indicators do not count."
     change POST "/suspects/unexpect" unexpect_peer = suspects::unexpect; ExpectPeer []
-        "Lets the signs of an expected peer count again."
+        "Lets the indicators of an expected peer count again."
 
     read GET "/decoys" list_decoys = decoys::list; ListDecoys []
         "Lists the decoys with their listeners, problems and models."
@@ -210,7 +210,7 @@ operations! {
     forward POST "/rollouts/{id}/revert" revert_rollout = Change::RevertRollout; RevertRollout []
         "Takes a large change back."
     forward POST "/forget" forget = Change::Forget; Forget []
-        "Erases the standing and the kept log lines of an address on all hosts."
+        "Erases the reputation and the kept log lines of an address on all hosts."
 
     read GET "/policy" get_policy = policy::get; GetPolicy [for_assistant is_versioned]
         "Returns the policy. Its `ETag` is the version."
@@ -224,17 +224,17 @@ operations! {
     read GET "/people" list_people = people::list; ListPeople []
         "Lists who may sign in to the console."
     change_person POST "/people" add_person = people::add; SetPerson []
-        "Adds a person, and returns a sign-in link."
+        "Adds a user, and returns a sign-in link."
     change_person PATCH "/people/{name}" change_person = people::set; SetPerson []
-        "Changes the role of a person, or disables the account."
+        "Changes the role of a user, or disables the account."
     forward DELETE "/people/{name}" remove_person = Change::RemovePerson; RemovePerson []
-        "Removes a person with all sessions and tokens."
+        "Removes a user with all sessions and tokens."
     change_person POST "/people/{name}/link" create_link = people::create_link; SetPerson []
-        "Returns a new sign-in link for a person."
+        "Returns a new sign-in link for a user."
     change_person DELETE "/people/{name}/second-factor" remove_second_factor = people::remove_second_factor; SetPerson []
         "Removes the second factor of another person, who has lost it."
     forward DELETE "/people/{name}/sessions" end_sessions = Change::EndSessions; EndSessions []
-        "Signs a person out. Only owners sign others out."
+        "Signs a user out. Only owners sign others out."
 
     read GET "/tokens" list_tokens = people::list_tokens; ListApiTokens []
         "Lists API tokens, without their secrets."

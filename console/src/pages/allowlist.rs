@@ -34,7 +34,7 @@ pub(super) async fn show(
             @if visitor.may_operate() { a.button.primary href=(Change::new(Act::Allow, "").preview_link()) { "Add an address …" } }
         }))
         section #allowlist data-part {
-            h2 { "Added by people" }
+            h2 { "Added by users" }
             @if added.is_empty() { p.empty { "None on this page." } } @else { (by_people(&visitor, &added)) }
         }
         section #computed data-part {

@@ -22,7 +22,7 @@ const FILTERS: [Field<'static>; 4] = [
     Field::Text("q", "Address or word"),
     Field::Text("actor", "Who"),
     Field::Text("action", "Action, such as block"),
-    Field::Choice("by", "Done by", &[("", "people"), ("all", "people and programs")]),
+    Field::Choice("by", "Done by", &[("", "users"), ("all", "users and programs")]),
 ];
 const COLUMNS: [Column; 3] =
     [Column::SELECT, Column::new("When", "-time", ""), Column::new("Who did what", "", "grows")];
@@ -78,7 +78,7 @@ fn list(
 ) -> Html {
     let (listed, is_by_people) = (batch.rows.len() as u64, view.get("by") != "all");
     let which = html! {
-        @if is_by_people { " by people" }
+        @if is_by_people { " by users" }
         @if let Some(range) = range { " " (range.words(visitor.now)) }
     };
     let caption = html! {

@@ -84,7 +84,7 @@ fn request(view: &View, range: Option<&Range>) -> ListDecisionsRequest {
 fn order(view: &View) -> (DecisionOrder, bool, &'static str) {
     match view.order() {
         ("source", ascending) => (DecisionOrder::Target, ascending, "by source"),
-        ("kind", ascending) => (DecisionOrder::Kind, ascending, "by kind of attack"),
+        ("kind", ascending) => (DecisionOrder::Kind, ascending, "by type of attack"),
         ("ends", ascending) => (DecisionOrder::End, ascending, "by their end"),
         ("packets", ascending) => (DecisionOrder::Packets, ascending, "by packets stopped"),
         ("time", true) => (DecisionOrder::Unspecified, true, "oldest first"),
@@ -176,7 +176,7 @@ fn form(view: &View) -> Html {
         Field::Choice("simulated", "Mode", &modes),
         Field::Choice("origin", "Decided by", &origins),
         Field::Linked("source", "Source"),
-        Field::Linked("kind", "Kind"),
+        Field::Linked("kind", "Detection"),
         Field::Linked("country", "Country"),
         Field::Linked("asn", "AS"),
         Field::Linked("host", "Host"),

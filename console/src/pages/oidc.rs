@@ -98,7 +98,7 @@ fn reason(status: &Status) -> &'static str {
             "The provider does not answer now. Use your password, or try again later."
         }
         Code::ResourceExhausted => {
-            "Too many people sign in at the provider now. Use your password, or try again in a minute."
+            "Too many users sign in at the provider now. Use your password, or try again in a minute."
         }
         _ => {
             "The provider's answer was not accepted, or you have no role here. The log of the coordinators says why."

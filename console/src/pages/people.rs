@@ -25,13 +25,13 @@ pub(super) async fn show(visitor: Visitor) -> Result<Html, Problem> {
     let caption = html! { "Local accounts with a second factor: " (protected) " of " (local) };
     let rows = html! { @for person in &people { (row(&visitor, person)) } };
     let main = html! {
-        (head(&html! { "People (" (people.len()) ")" }, &html! {
+        (head(&html! { "Users (" (people.len()) ")" }, &html! {
             a.button href="/ui/account" { "Your account" }
-            @if visitor.is_owner() { a.button.primary href=(Change::new(Act::AddPerson, "").preview_link()) { "Add a person …" } }
+            @if visitor.is_owner() { a.button.primary href=(Change::new(Act::AddPerson, "").preview_link()) { "Add a user …" } }
         }))
         section #people data-part { h2 { "Who may sign in" } (table(&caption, &columns, None, &rows)) }
     };
-    Ok(page(&visitor, Place::People, "People", "people", &main))
+    Ok(page(&visitor, Place::People, "Users", "people", &main))
 }
 
 fn row(visitor: &Visitor, person: &Person) -> Html {

@@ -41,7 +41,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Html, Problem> 
         }
         p.hint {
             "A measure without cases is absent. Cases are decisions, sessions at " a href="/ui/decoys" { "decoys" } ", and "
-            a href="/ui/alerts" { "alerts" } " that people resolve. Lab results come from " (crate::parts::prose("`netguard quality import`"))
+            a href="/ui/alerts" { "alerts" } " that users resolve. Lab results come from " (crate::parts::prose("`netguard quality import`"))
             ", and say nothing about this fleet. Days are in UTC."
         }
     };

@@ -171,7 +171,7 @@ pub(super) fn examples() -> Html {
                 dt { "Address or prefix" } dd { code { "203.0.113.7" } ", " code { "198.51.100.0/24" } }
                 dt { "Host or account" } dd { code { "web-1" } ", " code { "account:alice" } }
                 dt { "Service" } dd { code { "ssh" } ", " code { "tcp/8081" } ", " code { "tcp/10.0.0.24:80" } }
-                dt { "Kind or network" } dd { code { "port_scan" } ", " code { "AS64500" } }
+                dt { "Detection or network" } dd { code { "port_scan" } ", " code { "AS64500" } }
                 dt { "Name or URL in a feed" } dd { code { "bad.example" } }
                 dt { "Anything else" } dd { "the id of a decision, or a word in hosts, alerts and decisions" }
             }

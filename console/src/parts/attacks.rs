@@ -57,7 +57,7 @@ impl Ranks {
             Self::Countries => ("countries", "country", "Countries", &report.top_countries),
             Self::Hosts => ("hosts", "host", "Attacked hosts", &report.top_hosts),
             Self::Services => ("services", "service", "Attacked services", &report.top_services),
-            Self::Kinds => ("kinds", "kind", "Kinds of attack", &report.top_kinds),
+            Self::Kinds => ("kinds", "kind", "Types of attack", &report.top_kinds),
         }
     }
 }

@@ -93,7 +93,7 @@ const MENU: [Entry; 7] = [
     Entry {
         name: "Settings",
         icon: "M8 5.5a2.5 2.5 0 1 0 .01 0M8 1.5l5.5 3.25v6.5L8 14.5l-5.5-3.25v-6.5z",
-        tabs: &[(Place::People, "/ui/people", "People"), (Place::Account, "/ui/account", "Account")],
+        tabs: &[(Place::People, "/ui/people", "Users"), (Place::Account, "/ui/account", "Account")],
     },
 ];
 

@@ -21,7 +21,7 @@ const MAX_KEY: usize = 255;
 /// Bytes of the id that the cluster takes.
 const ID_BYTES: usize = 16;
 const NO_TOKEN: &str =
-    "send an API token as `Authorization: Bearer TOKEN`. People create them on the page Account";
+    "send an API token as `Authorization: Bearer TOKEN`. Users create them on the page Account";
 
 /// Reads the token and the other headers of a request.
 ///

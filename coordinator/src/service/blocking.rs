@@ -109,7 +109,7 @@ impl Service {
                 format!("{target} stays {done} until {until} for another reason: {reason}")
             }
             outcome => {
-                text::describe_lifted(outcome).unwrap_or_else(|| "there was nothing to lift".to_owned())
+                text::describe_lifted(outcome).unwrap_or_else(|| "there was nothing to unblock".to_owned())
             }
         });
         let mut written = lifted.await.map_err(|error| match target {

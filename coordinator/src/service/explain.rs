@@ -495,7 +495,7 @@ mod tests {
         assert_eq!(
             notes,
             [
-                "the policy's mode is `simulate`: a decision would be shown but not enforced, except for kinds with a mode of \
+                "the policy's mode is `simulate`: a decision would be shown but not enforced, except for detections with a mode of \
               their own; under `enforce` it would act"
             ]
         );

@@ -25,7 +25,7 @@ impl Service {
         let erased = Prefix::containing(address, if address.is_ipv4() { 32 } else { 64 });
         let in_words = |_: &Outcome| {
             format!(
-                "any standing of {erased} is erased on all hosts, with its offences, ended decisions and kept log lines. It remains in:"
+                "any reputation of {erased} is erased on all hosts, with its offences, ended decisions and kept log lines. It remains in:"
             )
         };
         let written =
@@ -51,7 +51,7 @@ impl Service {
             format!("stored evidence, for up to {evidence} (`evidence_archive.keep`)"),
             format!("the coordinators' backups, for {} days (`backups.keep`)", kept.backups.keep),
             format!(
-                "the signed audit trail, for {MAX_AUDIT} further entries, or {MAX_AUDIT_BY_PEOPLE} of people"
+                "the signed audit trail, for {MAX_AUDIT} further entries, or {MAX_AUDIT_BY_PEOPLE} of users"
             ),
             "flows, alerts, the Raft log and the list of erasures, until newer entries replace them"
                 .to_owned(),

@@ -43,7 +43,7 @@ impl Service {
             other => ServiceError::invalid(other.to_string()),
         })?;
         let mut notes = vec![endpoint.map_or_else(
-            || "the honeytoken names a made-up host: to lead a thief to a web decoy that has an address of its own, pass its URL as the endpoint".to_owned(),
+            || "the honeytoken names a synthetic host: to lead a thief to a web decoy that has an address of its own, pass its URL as the endpoint".to_owned(),
             |url| format!("the honeytoken leads to {url}, where a thief has to reach a decoy"),
         )];
         notes.extend(is_unknown.then(|| "warning: no web decoy is known to listen on that port, so nothing is reported unless you forward it to one".to_owned()));

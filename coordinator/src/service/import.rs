@@ -247,7 +247,7 @@ impl From<ImportResult> for v1::ImportResponse {
 fn parse_kind(name: &str) -> Result<Kind, ServiceError> {
     name.parse().map_err(|_| {
         ServiceError::invalid(format!(
-            "`{}` is not a detection kind; docs/reference/detection.md lists them",
+            "`{}` is not a detection; docs/reference/detection.md lists them",
             text::escape_input(name)
         ))
     })

@@ -38,7 +38,7 @@ pub(super) fn comment(policy: &Policy, rules: &RuleSet) -> String {
     if kinds.is_empty() {
         return String::new();
     }
-    let mut comment = "# These kinds only report, whatever the mode of the policy.\n\
+    let mut comment = "# These detections only report, whatever the mode of the policy.\n\
         # To enforce one, run netguard policy set kinds.NAME.mode=enforce\n"
         .to_owned();
     for name in names(&kinds) {
@@ -60,7 +60,7 @@ pub(super) fn of_change(ledger: &Ledger, policy: &Policy, rules: &RuleSet) -> Ve
     let kinds = reporting_kinds(policy, rules);
     if let (Mode::Enforce, Some(first)) = (policy.mode, kinds.first()) {
         notes.push(format!(
-            "these kinds still only report: {}; to enforce one, name it as in `netguard policy set \
+            "these detections still only report: {}; to enforce one, name it as in `netguard policy set \
              kinds.{first}.mode=enforce`",
             names(&kinds).join(", ")
         ));
@@ -87,7 +87,7 @@ pub(super) fn of_change(ledger: &Ledger, policy: &Policy, rules: &RuleSet) -> Ve
     if in_force > 0 {
         notes.push(format!(
             "{} will stay in force for the time that is left: `netguard blocklist` shows \
-             them, and `netguard unblock ADDRESS` lifts one now",
+             them, and `netguard unblock ADDRESS` removes one now",
             format_count(in_force, "automatic decision")
         ));
     }

@@ -102,7 +102,7 @@ impl PastView<'_> {
                 )),
                 Omission::Gap(gap) => gaps.push(gap),
                 Omission::Names => notes.push(
-                    "there are too many different hosts, services or kinds, so the newest ones count only in the totals".to_owned(),
+                    "there are too many different hosts, services or detections, so the newest ones count only in the totals".to_owned(),
                 ),
             }
         }
@@ -140,7 +140,7 @@ pub(super) fn selection(only: Option<v1::Selection>) -> Result<Selection, Servic
     let only = only.unwrap_or_default();
     if !only.kind.is_empty() && !Kind::is_name(&only.kind) {
         let kind = text::escape_input(&only.kind);
-        return Err(ServiceError::invalid(format!("`{kind}` is no kind of detection, such as `port_scan`")));
+        return Err(ServiceError::invalid(format!("`{kind}` is not a detection, such as `port_scan`")));
     }
     Ok(Selection {
         source: given(only.source).map(|source| text::parse_prefix(&source)).transpose()?,

@@ -45,7 +45,7 @@ impl Service {
         let mark = Expected::normalise(&peer);
         if mark.is_err() {
             return Err(ServiceError::invalid(
-                "name an IP address or a DNS name, with or without a port, a kind of sign such as scan, or first-day. \
+                "name an IP address or a DNS name, with or without a port, a type of indicator such as scan, or first-day. \
                  All but first-day take one user, unit or container as their owner",
             ));
         }
@@ -107,7 +107,7 @@ fn list(ledger: &Ledger, host: &str, now: Timestamp) -> v1::Suspects {
         by: it.by.clone(),
         at_us: it.at.as_micros(),
     });
-    let note = "no signs are collected: the cluster awaits its upgrade, or the policy turns the kind `compromised` off";
+    let note = "no indicators are collected: the cluster awaits its upgrade, or the policy turns the detection `compromised` off";
     let problems = ranked.iter().filter_map(|RankedHost { host, .. }| {
         let problem = &ledger.suspects().hosts.get(host)?.callers_problem;
         (!problem.is_empty()).then(|| format!("{host} names only the owners of open connections: {problem}"))

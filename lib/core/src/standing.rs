@@ -43,15 +43,17 @@ impl Standing {
     #[must_use]
     pub const fn describe(self) -> &'static str {
         match self {
-            Self::Stranger => "is a stranger: no host has reported a success of it, so it has no credit",
+            Self::Stranger => {
+                "is an unknown client: no host has reported a success of it, so it has no credit"
+            }
             Self::Visitor => {
-                "is a visitor: it has used a website here, so it has credit there, and a block closes only the attacked service"
+                "is a known client: it has used a website here, so it has credit there, and a block closes only the attacked service"
             }
             Self::User => {
                 "is a user: it has logged in within 30 days or is one of your hosts, so it has a higher limit, and a block closes only the attacked service, for an hour at most"
             }
             Self::Shared => {
-                "is shared: many people use it, so it has a higher limit, and a block closes only the attacked service"
+                "is shared: many users share it, so it has a higher limit, and a block closes only the attacked service"
             }
         }
     }

@@ -29,7 +29,7 @@ const RESERVED: Refusal = ("reserved", "a reserved range, such as loopback, link
 const PRIVATE: Refusal = ("reserved", "a private or test range: --allow-reserved admits it");
 pub(crate) const OURS: Refusal =
     ("ours", "on the never-block list or the allowlist, or the address of a sensor");
-const CDN: Refusal = ("cdn", "the front of a CDN, which many sites share");
+const CDN: Refusal = ("cdn", "an address of a CDN, which many sites share");
 const SHARED: Refusal = ("shared", "a site that millions use: list the URL instead");
 const RESOLVER: Refusal = ("resolver", "a public resolver or a root server of the DNS");
 

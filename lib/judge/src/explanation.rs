@@ -433,8 +433,8 @@ impl fmt::Display for ExplainedEvidence {
             write!(f, ", last on port {port}")?;
         }
         let why = match self.mode {
-            Mode::Off => "turns this kind off",
-            Mode::Observe => "only observes this kind",
+            Mode::Off => "turns this detection off",
+            Mode::Observe => "only observes this detection",
             Mode::Simulate | Mode::Enforce => return Ok(()),
         };
         write!(

@@ -66,7 +66,7 @@ impl Source {
                 "it has logged in, so it has a higher limit, and its old passwords are free"
             }
             Standing::Visitor => {
-                "it is a known visitor, so it has a higher limit, and what a foreign page can cause is free"
+                "it is a known client, so it has a higher limit, and what a foreign page can cause is free"
             }
             Standing::Stranger => "it stayed below the limit",
         }

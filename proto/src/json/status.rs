@@ -209,11 +209,11 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
         )
     };
     let strict = status.simulates_strict_thresholds.then(|| {
-"since the upgrade, the strict thresholds for strangers are only simulated: check `netguard blocklist`, \
+"since the upgrade, the strict thresholds for unknown clients are only simulated: check `netguard blocklist`, \
          then run `netguard policy set strict_thresholds=enforce`".to_owned() });
     let cause = match status.cluster_version {
         ..6 => "until the upgrade is complete: see `netguard coordinators status`",
-        _ => "while the policy turns the kind `compromised` off: see `netguard policy show`",
+        _ => "while the policy turns the detection `compromised` off: see `netguard policy show`",
     };
     let signs = status.collects_no_signs.then(|| format!("compromised hosts are not reported {cause}"));
     let voters = status.coordinators.iter().filter(|coordinator| coordinator.membership == "voter").count();

@@ -48,7 +48,7 @@ pub(super) fn totals(report: &Report) -> Vec<String> {
         lines.push(format!("Simulated: {simulated} of {decisions} decisions, which stopped nothing"));
     }
     if shields > 0 {
-        lines.push(format!("Shields: {shields} of {decisions} decisions, which name no attacker"));
+        lines.push(format!("Flood filters: {shields} of {decisions} decisions, which name no attacker"));
     }
     lines.push(compared("Packets stopped", |tally| tally.packets));
     if report.imported > 0 || report.imported_packets > 0 {

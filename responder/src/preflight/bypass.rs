@@ -143,7 +143,7 @@ fn report_filters(surroundings: &Surroundings, note: &mut impl FnMut(&str, Sever
             "eBPF",
             Severity::Fine,
             format!(
-                "NetGuard's program enforces blocks and throttles at {}, ahead of other filters; shields act only in the firewall",
+                "NetGuard's program enforces blocks and throttles at {}, ahead of other filters; flood filters act only in the firewall",
                 join_names(ahead)
             ),
         );

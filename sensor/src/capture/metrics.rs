@@ -66,7 +66,7 @@ impl CaptureMetrics {
         registry.register("sensor_flows", "Flows in the tables", self.flows.clone());
         registry.register(
             "sensor_flow_emergency",
-            "1 while half-open and one-way flows arrive faster than the tables have capacity for them: the condition flow.emergency",
+            "1 while half-open and one-way flows arrive faster than the tables have capacity for them: the problem flow.emergency",
             self.flow_emergency.clone(),
         );
         registry.register("sensor_interfaces_opened", "Interfaces opened", self.opened.clone());

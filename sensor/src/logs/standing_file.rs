@@ -20,7 +20,7 @@ pub(super) fn load(history: &SharedLogins, data_dir: &Path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => tracing::warn!(
             file = %file.display(), %error,
-            "cannot read the standing of users and visitors: they count as strangers until it is learnt again"
+            "cannot read the reputation of users and known clients: they count as unknown until it is learnt again"
         ),
     }
 }

@@ -31,7 +31,7 @@ use std::{ffi::OsString, fs, path::PathBuf};
 pub(crate) struct Restore {
     /// A file of `netguard backup`, or from `backups` in a coordinator's data directory
     backup: PathBuf,
-    /// Only show the date of the backup, and the hosts and people that it trusts
+    /// Only show the date of the backup, and the hosts and users that it trusts
     #[arg(long)]
     dry_run: bool,
     /// Replace the present data without a question, and accept an --address that leads here through NAT

@@ -33,7 +33,7 @@ pub(super) struct FleetFile {
     /// Rule packs for sensors.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) packs: Option<Vec<Pack>>,
-    /// The people who sign in to the console with a password.
+    /// The users who sign in to the console with a password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) people: Option<Vec<Person>>,
     /// The programs that read decisions with an API key.

@@ -33,7 +33,7 @@ async fn the_newest_changes_by_people_come_first_and_lead_to_earlier_ones() {
     let page = browser.get("/ui/audit").await;
     assert_eq!(last_filter(&fake), v1::AuditFilter { by_people: true, ..v1::AuditFilter::default() });
     assert!(
-        page.text().contains("2 of 4 entries by people, newest first") && page.text().contains("act-9"),
+        page.text().contains("2 of 4 entries by users, newest first") && page.text().contains("act-9"),
         "{}",
         page.text()
     );
@@ -46,7 +46,7 @@ async fn the_newest_changes_by_people_come_first_and_lead_to_earlier_ones() {
     let last = browser.get("/ui/audit?before=8").await.text();
     assert!(last.contains("act-6") && !last.contains("Next page") && !last_filter(&fake).by_people, "{last}");
     assert!(browser.get("/ui/audit?sort=time").await.body.contains("/ui/audit?sort=time&amp;page=7"));
-    assert!(browser.get("/ui/audit?page=6").await.text().contains("No entry by people matches."));
+    assert!(browser.get("/ui/audit?page=6").await.text().contains("No entry by users matches."));
 }
 
 #[tokio::test]

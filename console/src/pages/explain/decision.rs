@@ -149,7 +149,7 @@ fn proof(name: &str) -> &'static str {
 
 fn score(decision: &Decision) -> Html {
     const COLUMNS: [Column; 5] = [
-        Column::new("Kind", "", ""),
+        Column::new("Detection", "", ""),
         Column::new("Measured", "", "number"),
         Column::new("Threshold", "", "number"),
         Column::new("Sensors", "", "number wide"),

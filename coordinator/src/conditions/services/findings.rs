@@ -160,7 +160,7 @@ impl Facts<'_> {
             let why =
                 format!("many clients come from {}, so nobody is blocked for their attacks", public.first()?);
             let remedy = "if it has a load balancer or a CDN, list the addresses that its provider gives you, as \
-                          docs/reference/kubernetes.md says. Otherwise a stranger poses as one: block it";
+                          docs/reference/kubernetes.md says. Otherwise an attacker poses as one: block it";
             return Some(Finding::new(BALANCER, why, remedy, Vec::new()));
         }
         let why = format!(

@@ -29,7 +29,7 @@ pub(super) fn enforcement_reason(ledger: &Ledger, decision: &Decision) -> String
                 .to_owned()
         }
         Some(SimulationCause::NoService) => {
-            "no single service of the host receives most of the traffic, so there is none to shield".to_owned()
+            "no single service of the host receives most of the traffic, so none gets a flood filter".to_owned()
         }
         Some(
             cause @ (SimulationCause::SingleSensor { .. }
@@ -50,7 +50,7 @@ fn why_enforced(policy: &Policy, decision: &Decision, kind: Kind) -> String {
         Mode::Enforce => reason_from_mode(Mode::Enforce, false),
         _ => format!(
             "the policy enforced such decisions when this one was made, but does not now: `netguard unblock {}` \
-             lifts it",
+             removes it",
             decision.id
         ),
     }
@@ -134,18 +134,16 @@ pub(super) fn lack_of_room(room: DecisionRoom, count: usize) -> Option<String> {
 /// Says what would happen to an automatic decision, for a subject that has none.
 pub(super) fn effect_of_mode(mode: Mode) -> &'static str {
     match mode {
-        Mode::Off => {
-            "the policy's mode is `off`: only detection kinds with a mode of their own are evaluated"
-        }
+        Mode::Off => "the policy's mode is `off`: only detections with a mode of their own are evaluated",
         Mode::Observe => {
-            "the policy's mode is `observe`: no decisions are made, except for kinds with a mode of their own"
+            "the policy's mode is `observe`: no decisions are made, except for detections with a mode of their own"
         }
         Mode::Simulate => {
-            "the policy's mode is `simulate`: a decision would be shown but not enforced, except for kinds with a mode of \
+            "the policy's mode is `simulate`: a decision would be shown but not enforced, except for detections with a mode of \
              their own; under `enforce` it would act"
         }
         Mode::Enforce => {
-            "the policy's mode is `enforce`: a decision would act, except for kinds that only raise alerts or have a mode of \
+            "the policy's mode is `enforce`: a decision would act, except for detections that only raise alerts or have a mode of \
              their own; under `simulate` it would be simulated"
         }
     }

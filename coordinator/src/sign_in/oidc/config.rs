@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct SignInConfig {
-    /// The provider where people have accounts.
+    /// The provider where users have accounts.
     pub oidc: Option<OidcConfig>,
 }
 

@@ -115,17 +115,17 @@ impl Problem {
         Self {
             kind: "decisions.full",
             meaning: "the list of decisions is full, so new attackers are not stopped",
-            remedy: "lift imported decisions with `netguard unblock --origin import`",
+            remedy: "remove imported decisions with `netguard unblock --origin import`",
         },
         Self {
             kind: "decisions.nearly_full",
             meaning: "the list of decisions is nearly full",
-            remedy: "lift imported decisions with `netguard unblock --origin import`, or import shorter lists",
+            remedy: "remove imported decisions with `netguard unblock --origin import`, or import shorter lists",
         },
         Self {
             kind: DECISIONS_WITHHELD,
             meaning: "blocks would cut off many known peers of a host, which spares these peers for ten minutes",
-            remedy: "if the blocks are wrong, lift them with `netguard unblock`; otherwise they take effect by themselves",
+            remedy: "if the blocks are wrong, remove them with `netguard unblock`; otherwise they take effect by themselves",
         },
         Self {
             kind: "decoy.listener_off",

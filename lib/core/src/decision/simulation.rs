@@ -68,7 +68,7 @@ impl fmt::Display for SimulationCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Policy => f.write_str("the policy does not enforce such decisions"),
-            Self::NoService => f.write_str("the host has no single service to shield"),
+            Self::NoService => f.write_str("the host has no single service for a flood filter"),
             Self::SingleSensor { sensor, limit } => {
                 write!(f, "{sensor} alone led to {limit} decisions within a minute at this coordinator")
             }

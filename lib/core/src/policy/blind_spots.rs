@@ -15,7 +15,7 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
         Kind::UdpFlood => {
             "Protocols that only go one way (logs, metrics, media) look like small floods, so floods of them \
              are reported only from the upper threshold on. Where a sensor sees only one direction, one \
-             datagram in ten counts. A flood that the service answers is not detected by this kind: see \
+             datagram in ten counts. A flood that the service answers is not detected by this detection: see \
              `amplification` and `http_flood`. A single source that sends to one port of a multicast group \
              is taken for a stream, and one that sends packets inside a tunnel for a tunnel."
         }
@@ -31,7 +31,7 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
         Kind::HttpFlood => {
             "Web services on unusual ports, and HTTP/3. Requests are counted by the timing of both \
              directions, also inside TLS, so requests that HTTP/2 sends all at once count as one. Floods in \
-             which all clients together send less than ten times the usual number of requests."
+             which all clients together send less than ten times the baseline number of requests."
         }
         Kind::SlowHttp => {
             "Connections in which nothing is sent. Over HTTPS, half a request looks like a long poll: it counts \

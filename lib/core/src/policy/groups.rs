@@ -31,7 +31,7 @@ pub struct HostGroup {
     /// How far automatic decisions go for evidence from these hosts. It cannot exceed the policy's mode,
     /// since a decision applies to all hosts.
     pub mode: Option<Mode>,
-    /// Settings of single kinds, by name. They override those of the policy.
+    /// Settings of single detections, by name. They override those of the policy.
     pub kinds: BTreeMap<String, KindSettings>,
     /// The most traffic that each of the hosts may receive.
     pub limits: Limits,

@@ -6,26 +6,26 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Settings of one kind. Values that are not set are those of the table.
+/// Settings of one detection. Values that are not set are those of the table.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct KindSettings {
-    /// How far decisions of this kind go. Overrides the policy's mode.
+    /// How far decisions of this detection go. Overrides the policy's mode.
     pub mode: Option<Mode>,
-    /// Threshold, in the unit that the kind counts. The kind's other thresholds change by the same factor.
+    /// Threshold, in the unit that the detection counts. The detection's other thresholds change by the same factor.
     pub threshold: Option<u64>,
-    /// Window of the threshold, in seconds. The kind's other windows, including the slow ones, change by the
+    /// Window of the threshold, in seconds. The detection's other windows, including the slow ones, change by the
     /// same factor, up to a day.
     pub window_seconds: Option<u64>,
     /// Points at the threshold, 0 to 100.
     pub weight: Option<u32>,
-    /// Half-life of the kind's points after the end of the window, in seconds.
+    /// Half-life of the detection's points after the end of the window, in seconds.
     pub half_life_seconds: Option<u32>,
-    /// The most severe verb to which the kind may lead. It cannot be more severe than that of the table.
+    /// The most severe verb to which the detection may lead. It cannot be more severe than that of the table.
     pub verb: Option<Verb>,
-    /// How long decisions of this kind last, in seconds. Replaces the ladder.
+    /// How long decisions of this detection last, in seconds. Replaces the escalating block times.
     pub ttl_seconds: Option<u64>,
-    /// How long they last at least, in seconds. Longer steps of the ladder still apply. `ttl_seconds` takes precedence.
+    /// How long they last at least, in seconds. Longer escalating block times still apply. `ttl_seconds` takes precedence.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub min_ttl_seconds: Option<u64>,
 }
@@ -71,7 +71,7 @@ pub(super) fn validate_kinds(
                 settings.verb.is_none_or(|verb| {
                     verb <= severest && (verb == Verb::Shield) == (severest == Verb::Shield)
                 }),
-                "a milder verb than the kind's own in docs/reference/detection.md",
+                "a milder verb than the detection's own in docs/reference/detection.md",
             ),
             (
                 "min_ttl_seconds",

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The most traffic that each host of a group may receive, on average over ten seconds and from all sources
-/// together. Traffic above a limit is an `anomaly`, and the service that gets most of it is shielded. A limit
+/// together. Traffic above a limit is an `anomaly`, and the service that gets most of it gets a flood filter. A limit
 /// that is not set does not apply.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]

@@ -32,7 +32,7 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
         }
         Kind::HttpFlood => {
             "A load test (`wrk`), a new proxy, or a page that is suddenly popular. Nothing in the traffic \
-             distinguishes them from a flood, so the kind is only reported by default; trust the sources of \
+             distinguishes them from a flood, so the detection is only reported by default; trust the sources of \
              load tests before you enforce it."
         }
         Kind::SlowHttp => {
@@ -42,7 +42,7 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
         }
         Kind::DhcpFlood => {
             "All hosts of a link start at once after a power cut. Those of a /24 stay below the threshold, \
-             and the kind is only reported by default."
+             and the detection is only reported by default."
         }
         Kind::PortScan => {
             "Health checks of services that are down, and passive FTP through a firewall that drops its \
@@ -64,7 +64,7 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
         Kind::ArpScan => {
             "A router that takes over from another one, and requests all addresses in use at once. Hosts \
              with a sensor do not count, nor do the scattered requests of a large segment's router, and the \
-             kind is only reported by default."
+             detection is only reported by default."
         }
         Kind::ProtocolScan => {
             "A tunnel or routing peer whose other end is down (GRE, ESP, OSPF, VRRP). It uses one or two \
@@ -86,12 +86,12 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
         }
         Kind::PasswordSpray => {
             "A program that offers its SSH keys to every host (`ansible`, `ssh-copy-id`), and an office \
-             behind one address in which people mistype. Keys do not count, and an office stays below 6 \
+             behind one address in which users mistype. Keys do not count, and an office stays below 6 \
              endpoints in 10 min and 30 names in an hour."
         }
         Kind::WebSqli | Kind::WebXss | Kind::WebPathTraversal | Kind::WebRce => {
             "A search for the text of an attack, or a form into which a developer pastes code. Fields that \
-             look like prose or a log are ignored, and since one request proves little, the kind is only \
+             look like prose or a log are ignored, and since one request proves little, the detection is only \
              reported by default."
         }
         Kind::WebAttack => {
@@ -106,34 +106,34 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
              user's own files do not."
         }
         Kind::Beacon => {
-            "Agents that poll for updates or send metrics by a timer. They are activity to review, and the kind is \
+            "Agents that poll for updates or send metrics by a timer. They are activity to review, and the detection is \
              only reported by default. An expected peer leads to no decision."
         }
         Kind::DnsTunnel => {
             "Mail servers and virus scanners that look up many long names under one domain. Policies (SPF, \
              DKIM, DMARC), blocklists, well-known antivirus services, search lists and load tests are left \
-             out. The kind is only reported by default: mark other services as expected before you enforce it."
+             out. The detection is only reported by default: mark other services as expected before you enforce it."
         }
         Kind::IcmpTunnel => {
             "Pings that search for the MTU of a path, and hosts that cut their replies to large pings. \
-             Their replies repeat the request or are cut to one size, and the kind is only reported by \
+             Their replies repeat the request or are cut to one size, and the detection is only reported by \
              default."
         }
         Kind::Exfiltration => {
-            "A backup (`rsync`, `rclone`). It counts as usual after some runs; its first run to a new place \
-             looks the same as theft, so the kind is only reported by default."
+            "A backup (`rsync`, `rclone`). It joins the baseline after some runs; its first run to a new place \
+             looks the same as theft, so the detection is only reported by default."
         }
         Kind::ArpSpoof => {
             "A standby that takes over an address (keepalived), and Linux' bonding. They announce a move a \
-             few times and then stop, and the kind is only reported by default."
+             few times and then stop, and the detection is only reported by default."
         }
         Kind::Anomaly => {
-            "A release, a migration or a sale. What returns at the same hour of the week becomes usual; a \
-             single event does not, so the kind is only reported by default."
+            "A release, a migration or a sale. What returns at the same hour of the week joins the baseline; a \
+             single event does not, so the detection is only reported by default."
         }
         Kind::Intel => {
             "A resolver, a proxy or a mail server that acts for its clients, and a harmless site on a listed \
-             address. So the kind only raises alerts; a suppression exempts such a host."
+             address. So the detection only raises alerts; a suppression exempts such a host."
         }
         Kind::Decoy => {
             "A colleague who logs in at the wrong address, and your own scanner. The first password from the \
@@ -156,7 +156,7 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
              raise an alert, and `trusted.scanners` are not blocked."
         }
         Kind::Model => {
-            "Anything that the fleet does for the first time: a new backup, a migration, a load test. So the kind \
+            "Anything that the fleet does for the first time: a new backup, a migration, a load test. So the detection \
              keeps a budget of alerts and never blocks; a suppression exempts an address."
         }
         Kind::Rule(_) => return None,

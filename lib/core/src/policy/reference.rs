@@ -83,37 +83,37 @@ Rendered from the tables in `lib/core/src/policy/table/`: change them there, the
 `NETGUARD_BLESS=1 cargo test -p netguard-core --test reference`.
 
 You can set `threshold`, `window_seconds`, `weight`, `half_life_seconds`, `verb`, `ttl_seconds` and `mode` (`off`, `observe`,
-`simulate`, `enforce`) of each kind under `kinds:` in the policy; `netguard policy apply` applies it. Settings that you leave
-out keep the values below. If you change a kind's threshold or window, its other ones, such as the slow ones, change by the same factor.
+`simulate`, `enforce`) of each detection under `kinds:` in the policy; `netguard policy apply` applies it. Settings that you leave
+out keep the values below. If you change a detection's threshold or window, its other ones, such as the slow ones, change by the same factor.
 
-Where the table says `report (throttle)`, decisions are only shown, whatever the policy's `mode`, until you set the kind's own `mode`
+Where the table says `report (throttle)`, decisions are only shown, whatever the policy's `mode`, until you set the detection's own `mode`
 to `enforce`; then they have the effect in brackets. The descriptions call this *only reported by default*. Where the table says
 `report` alone, decisions are only shown in any mode.
 
-A score has 0 to 100 points. A kind contributes `measured / threshold * weight`. Each further sensor that saw the source adds a tenth,
+A score has 0 to 100 points. A detection contributes `measured / threshold * weight`. Each further sensor that saw the source adds a tenth,
 up to five of them, for scans and logins; a sweep already counts hosts. A scan counts a fifth less if the source's other connections
-to our hosts mostly succeed. The strongest kind counts in full, the strongest of every other family by half; `port_scan` and
+to our hosts mostly succeed. The strongest detection counts in full, the strongest of every other family by half; `port_scan` and
 `port_sweep` are one family, since they are based on the same packets. Less than a fifth of a threshold is ignored. A block needs
 enough points from proven evidence alone: evidence that includes completed handshakes, for scans with at least two endpoints. Evidence
 that anybody could have sent from a forged address leads to a throttle at most.
 
-A shield stops only packets that match the flood, and lets the service's other traffic pass. `netguard blocklist` shows its
+A flood filter (`shield`) stops only packets that match the flood, and lets the service's other traffic pass. `netguard blocklist` shows its
 signature, as `udp/192.0.2.4:0 (unasked answers from port 53 of 513 bytes and more)`, where port 0 is the whole host. A flood that
-changes gets a further shield, at most four, then one without a signature. A shield is prolonged while the flood reaches half of the
+changes gets a further filter, at most four, then one without a signature. A filter is prolonged while the flood reaches half of the
 threshold, so that it stays in force when the flood varies; below that it ends with its TTL.
 
 Under `groups:`, `limits:` sets how much each host of a group may get a second, on average over ten seconds: `pps`, `mbps`, `syns`,
-`new_flows`. Traffic beyond a limit is an `anomaly`, and the service that gets at least half of it is shielded, as far as the policy's
+`new_flows`. Traffic beyond a limit is an `anomaly`, and the service that gets at least half of it gets a flood filter, as far as the policy's
 `mode` allows (`kinds.anomaly.mode` takes precedence). Datagrams are distinguished by port and length. Over TCP, SYNs that are never
 completed are answered with SYN cookies. Real clients can open at most 20 new connections a second each, and those that have one keep it,
-whatever its traffic, so a limit that is too low closes no connection. The shield is prolonged while the traffic is above four fifths of
+whatever its traffic, so a limit that is too low closes no connection. The filter is prolonged while the traffic is above four fifths of
 the limit; below that it ends with its TTL of ten minutes. If no service gets half, or the host requested the traffic itself, it is only
 reported. One packet in sixteen is examined.
 
 ";
 
 const TABLE_HEAD: &str = "\
-| kind | counts | fast | slow | weight | confidence | spoofable | proven | not proven | TTL | technique |
+| detection | counts | fast | slow | weight | confidence | spoofable | proven | not proven | TTL | technique |
 |---|---|---|---|---|---|---|---|---|---|---|
 ";
 

@@ -35,7 +35,7 @@ fn is_normal(strictness: &Strictness) -> bool {
     *strictness == Strictness::Normal
 }
 
-/// The settings of the operator. Kinds that are not named keep the values of the table.
+/// The settings of the operator. Detections that are not named keep the values of the table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Policy {
@@ -48,7 +48,7 @@ pub struct Policy {
     pub warn_score: u32,
     /// The score, 0 to 100, from which a decision is proposed.
     pub act_score: u32,
-    /// Half-life of a score, in seconds. Kinds may have their own.
+    /// Half-life of a score, in seconds. Detections may have their own.
     pub half_life_seconds: u32,
     /// TTL of an admin's block if none is given, in seconds. The default is 4 h, as in CrowdSec.
     pub default_ttl_seconds: u64,
@@ -57,10 +57,10 @@ pub struct Policy {
     pub max_ttl_seconds: u64,
     /// How long a detector's decision about a source lasts, in seconds: the first time, the second time and
     /// so on. The last step is used from then on. A source starts at the first step again once it has been
-    /// quiet for as long as the last step. A kind's own `ttl_seconds` takes precedence.
+    /// quiet for as long as the last step. A detection's own `ttl_seconds` takes precedence.
     pub ttl_ladder_seconds: Vec<u64>,
     /// Most new automatic decisions a minute in the whole fleet. Further ones are only simulated. Proven sources,
-    /// sources that may be forged, and shields each have this number for themselves. The default grows to the number
+    /// sources that may be forged, and flood filters each have this number for themselves. The default grows to the number
     /// of sensors; any other number is binding.
     pub max_new_decisions_per_minute: u32,
     /// Most decisions that are in force on all hosts because of one sensor, each for proven sources and for sources that
@@ -72,7 +72,7 @@ pub struct Policy {
     /// Addresses that stay below the thresholds count half or less. 0 turns this off.
     #[serde(skip_serializing_if = "is_default_botnet")]
     pub botnet_addresses: u32,
-    /// How far decisions at the lower limit of a stranger's balance go, at most as far as those of their kinds. By default
+    /// How far decisions at the lower limit of an unknown client's failure score go, at most as far as those of their detections. By default
     /// `enforce`, and `simulate` in installations that began before NetGuard 0.4.0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub strict_thresholds: Option<Mode>,
@@ -93,7 +93,7 @@ pub struct Policy {
     #[serde(skip_serializing, deserialize_with = "ignore_breaker_responders")]
     #[schemars(skip)]
     pub breaker_responders: u32,
-    /// Settings of single kinds, by name. They override the table of kinds.
+    /// Settings of single detections, by name. They override the table of detections.
     pub kinds: BTreeMap<String, KindSettings>,
     /// Groups of our own hosts with settings of their own, by name.
     pub groups: BTreeMap<String, HostGroup>,
@@ -111,7 +111,7 @@ pub struct Policy {
     // Programs of earlier releases refuse a policy that names it.
     #[serde(skip_serializing_if = "ModelSettings::is_default")]
     pub models: ModelSettings,
-    /// Standing rules about who may reach ports and websites, by name.
+    /// Permanent rules about who may reach ports and websites, by name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub access: BTreeMap<String, AccessRule>,
     /// Websites that challenge their visitors above a rate, by host name.

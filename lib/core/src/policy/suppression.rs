@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-/// Sources whose ordinary work looks like an attack. The members of each list are exempt from the kinds that
+/// Sources whose ordinary work looks like an attack. The members of each list are exempt from the detections that
 /// their work triggers, and from no others. Sources that must never be blocked belong on the allowlist
 /// instead.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -17,7 +17,7 @@ use std::net::IpAddr;
 pub struct Trusted {
     /// Search engines and other welcome robots. They follow dead links, quickly.
     pub crawlers: Vec<Source>,
-    /// Content delivery networks and proxies. Many people share one of their addresses, and blocking it would
+    /// Content delivery networks and proxies. Many users share one of their addresses, and blocking it would
     /// affect all of them.
     pub proxies: Vec<Source>,
     /// Monitoring systems. They connect to many ports and hosts without sending data.
@@ -89,7 +89,7 @@ impl Trusted {
     }
 }
 
-/// Evidence to ignore, by source, host and kind. An empty list stands for all, but `sources` and `targets`
+/// Evidence to ignore, by source, host and detection. An empty list stands for all, but `sources` and `targets`
 /// cannot both be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -98,7 +98,7 @@ pub struct Suppression {
     pub sources: Vec<Prefix>,
     /// Our own hosts that the traffic reaches.
     pub targets: Vec<Prefix>,
-    /// Names of kinds from docs/reference/detection.md.
+    /// Names of detections from docs/reference/detection.md.
     pub kinds: Vec<String>,
     /// Why this is ignored, for other operators.
     pub reason: String,
@@ -131,7 +131,7 @@ impl Suppression {
     pub(super) fn validate(&self, within: &str, is_kind: &dyn Fn(&str) -> bool) -> Result<(), PolicyError> {
         let bad = |field: &str, takes| Err(PolicyError::new(format!("{within}{field}"), takes));
         if self.sources.is_empty() && self.targets.is_empty() {
-            return bad("", "sources, targets or both: to switch a kind off, set its mode");
+            return bad("", "sources, targets or both: to switch a detection off, set its mode");
         }
         if self.sources.len().max(self.targets.len()) > MAX_PREFIXES {
             return bad("", "at most 1000 prefixes each");

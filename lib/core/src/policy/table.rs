@@ -126,11 +126,11 @@ impl Measure {
             Self::UnansweredProtocols => "distinct IP protocols without an answer",
             Self::UnansweredPings => "distinct hosts that did not answer a ping",
             Self::ArpRequestedHosts => "distinct addresses requested by ARP",
-            Self::Balance(_) => "points of a balance",
-            Self::Strict(_) => "points of a stranger's or visitor's balance",
+            Self::Balance(_) => "points of a failure score",
+            Self::Strict(_) => "points of an unknown or known client's failure score",
             Self::FactCount(fact) | Self::DailyLogins(fact) => match fact {
                 Fact::GuessedLogin => "accepted logins after guesses",
-                Fact::Sign => "signs of a compromise",
+                Fact::Sign => "indicators of compromise",
                 Fact::UnknownLogin => "runs of posts to one path",
                 Fact::Member => "attacks of a host of the fleet, or of a possible proxy",
                 Fact::Guess => "guesses of credentials",
@@ -145,8 +145,8 @@ impl Measure {
                 Fact::BeaconCall => "regular calls to one peer",
                 Fact::TunnelName => "DNS names or answers under one domain that carry data",
                 Fact::TunnelEcho => "pings that carry data",
-                Fact::Upload => "MiB sent to a few addresses, above the usual amount",
-                Fact::HiddenUpload => "KiB sent in DNS queries or pings, above the usual amount",
+                Fact::Upload => "MiB sent to a few addresses, above the baseline",
+                Fact::HiddenUpload => "KiB sent in DNS queries or pings, above the baseline",
                 Fact::UnusualWindow => "windows of 5 min with far more traffic than usual",
                 Fact::WebScan => "distinct requests of a scanner",
                 Fact::UnprovenScan => "distinct requests of a scanner whose address is not verified",
@@ -158,8 +158,8 @@ impl Measure {
                 Fact::WebLogin => "refused logins over HTTP, each with other credentials",
                 Fact::RefusedRequest => "refused logins to websites in access logs",
                 Fact::LoggedAttack => "different requests with an attack in access logs",
-                Fact::ExchangeFlood => "requests of one client above ten times the usual number",
-                Fact::ServiceExchange => "requests of all clients above ten times the usual number",
+                Fact::ExchangeFlood => "requests of one client above ten times the baseline",
+                Fact::ServiceExchange => "requests of all clients above ten times the baseline",
                 Fact::SlowConnection => {
                     "connections that one client keeps busy by sending or reading slowly, or by many ranges"
                 }

@@ -121,7 +121,7 @@ impl Statement {
             }
             Tries::Probes => soon("a person or a page may have caused these requests"),
             Tries::Logins if names <= 2 || names <= QUICK_NAMES && took < quick_time => {
-                soon("people and their programs fail in this way too")
+                soon("users and their programs fail in this way too")
             }
             Tries::Logins if has(Class::SharedName) => {
                 (LONGEST, "a day, since the source goes on with the names that bots try".to_owned())
@@ -163,7 +163,12 @@ impl Statement {
     pub(crate) fn heading(&self) -> String {
         let credit =
             if self.credit > 0 { format!(" after a credit of {}", self.credit) } else { String::new() };
-        format!("balance at {}: {}{credit}; it closes at {}", self.balance.ports, self.summary(), self.limit)
+        format!(
+            "failure score at {}: {}{credit}; it closes at {}",
+            self.balance.ports,
+            self.summary(),
+            self.limit
+        )
     }
 
     /// Returns a row for each line, and the rows that lead from their sum to the balance.

@@ -162,7 +162,7 @@ fn a_spared_inside_source_has_one_alert_for_all_its_attacks_until_the_policy_blo
         "{explained:?}"
     );
 
-    assert!(explained.iter().all(|line| !line.contains("stranger: no host")), "{explained:?}");
+    assert!(explained.iter().all(|line| !line.contains("unknown client: no host")), "{explained:?}");
 
     test.policy.block_inside = vec!["10.0.9.0/24".parse().unwrap()];
     assert!(!test.decides(BALANCER, Some(Fact::Served), injections));

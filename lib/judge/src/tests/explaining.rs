@@ -17,7 +17,9 @@ fn evidence_that_the_policy_ignores_is_marked() {
     let effective = first(Mode::Simulate);
     let Explanation::Evidence(evidence) = &effective else { panic!("{effective:?}") };
     assert_eq!((evidence.kind, evidence.value, evidence.mode), (Kind::IcmpTunnel, 9, Mode::Simulate));
-    for (mode, why) in [(Mode::Observe, "only observes this kind"), (Mode::Off, "turns this kind off")] {
+    for (mode, why) in
+        [(Mode::Observe, "only observes this detection"), (Mode::Off, "turns this detection off")]
+    {
         let ignored = first(mode);
         assert_eq!(ignored, Explanation::Evidence(ExplainedEvidence { mode, ..evidence.clone() }));
         assert_eq!(

@@ -24,7 +24,7 @@ pub(in crate::logs) fn hidden_behind(proxy: IpAddr) -> LogFault {
         Some(list) => format!("if your site uses that CDN, {}, and {LOG_CLIENTS}", trust(list.name)),
         None if is_public(proxy) => format!(
             "if your site has a load balancer or a CDN, list the addresses that its provider gives you under the policy's \
-             `trusted.fronts` or under `logs.proxies`, and {LOG_CLIENTS}. Otherwise a stranger poses as one: block it"
+             `trusted.fronts` or under `logs.proxies`, and {LOG_CLIENTS}. Otherwise an attacker poses as one: block it"
         ),
         None => format!(
             "make it name them by the PROXY protocol, or by an `X-Forwarded-For` that it sets itself. Then {} or list it under \

@@ -86,7 +86,7 @@ impl Join {
 fn describe_changes(host: &Host, plan: &Plan) -> anyhow::Result<String> {
     let mut text = format!(
         "This host is protected alone, and keeps its settings in {}.\n\
-             Its own blocks, allowlist, access rules, policy, feeds, packs and people end, and those of the fleet take their place. \
+             Its own blocks, allowlist, access rules, policy, feeds, packs and users end, and those of the fleet take their place. \
              If the fleet only simulates its decisions, so does this host.",
         host.record.sources.file.display()
     );

@@ -77,9 +77,9 @@ pub(super) async fn describe(ledger: &Ledger, host: &Host) -> String {
         rows.extend([("gone since", trusted.beyond(&present)), ("forgotten", present.beyond(&trusted))]);
     }
     let access = if !host.has(Role::Coordinator).unwrap_or_default() {
-        "API tokens and sessions end. Hosts, people, passwords and keys that you have removed since then work again."
+        "API tokens and sessions end. Hosts, users, passwords and keys that you have removed since then work again."
     } else if host.is_only_coordinator() || host.service(Role::Coordinator).pid().is_some() {
-        "Hosts, people, passwords, keys and tokens that you have removed since then stay removed."
+        "Hosts, users, passwords, keys and tokens that you have removed since then stay removed."
     } else {
         "Warning: this coordinator does not run. What you have removed since it stopped works again, unless you restore on one that has run meanwhile."
     };

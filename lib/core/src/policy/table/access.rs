@@ -96,7 +96,7 @@ pub(super) const ROWS: &[KindRow] = &[
                 with 401 or 403, or a form is shown again after a password in the body or query, each time with other \
                 credentials, which are compared by a keyed digest. The first two do not count. Repeated \
                 attempts with the same credentials come from a program whose password has changed, and \
-                tokens are not guessed, so neither counts. Nor does an address from which several people \
+                tokens are not guessed, so neither counts. Nor does an address from which several users \
                 logged in. The thresholds are those above; CrowdSec's http-generic-bf has the same fast \
                 one.",
     },
@@ -157,7 +157,7 @@ pub(super) const ROWS: &[KindRow] = &[
         technique: "T1110",
         description: "The same refused logins if only a log names their source: the sensor saw no connection from it \
                 to the service, or the line came as a datagram. Anybody may have written the address, so it is \
-                only reported, even if the kind is enforced.",
+                only reported, even if the detection is enforced.",
     },
     GUESSES,
     UNPROVEN_GUESSES,
@@ -204,7 +204,7 @@ pub(super) const ROWS: &[KindRow] = &[
         report_only_by_default: false,
         technique: "T1110.003",
         description: "One source is refused under many user names, where these are sent unencrypted (FTP, IMAP, \
-                POP3, SMTP, Telnet, MySQL), more slowly than `brute_force` requires. People in an office \
+                POP3, SMTP, Telnet, MySQL), more slowly than `brute_force` requires. Users in an office \
                 behind one address mistype too, so the threshold is as many names within an hour as \
                 `brute_force` needs logins within half an hour, and it leads to a throttle at most.",
     },

@@ -347,7 +347,7 @@ pub(super) const ROWS: &[KindRow] = &[
         technique: "T1499.002",
         description: "All clients together send a web service more than ten times as many requests as usual, and \
                 at least 1,000 a second. The decision names no source. A popular news item has the same \
-                effect, so this is only reported by default. A shield limits how many connections each \
+                effect, so this is only reported by default. A flood filter limits how many connections each \
                 client opens, not the requests in them.",
     },
     KindRow {
@@ -390,6 +390,6 @@ pub(super) const ROWS: &[KindRow] = &[
         technique: "T1499.001",
         description: "All clients together keep connections to a web server busy in the same ways. The threshold \
                 is half of the connections that Apache serves at a time (MaxRequestWorkers 256). The \
-                decision names no source; a shield limits how many connections each client opens.",
+                decision names no source; a flood filter limits how many connections each client opens.",
     },
 ];

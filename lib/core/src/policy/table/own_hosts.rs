@@ -57,8 +57,8 @@ pub(super) const ROWS: &[KindRow] = &[
                 signatures and counters vary. Not counted are keep-alives of open connections, of up to \
                 148 bytes (WireGuard's handshake every two minutes); UDP sessions of varying size, as of \
                 voice calls and games; calls that lead to a conversation with another peer within two \
-                seconds; and services that are ordinarily polled by a timer. The calls also need 55 points as a \
-                [sign](signs.md), and a peer that is neither common nor expected. Only reported by default.",
+                seconds; and services that are ordinarily polled by a timer. The calls also need 55 points as an \
+                [indicator](signs.md), and a peer that is neither common nor expected. Only reported by default.",
     },
     KindRow {
         kind: Kind::DnsTunnel,
@@ -128,7 +128,7 @@ pub(super) const ROWS: &[KindRow] = &[
         description: "One of our own hosts sends much data to few public addresses. They are new to it or never \
                 received so much, and no address received a quarter as much at this hour of the week or of \
                 the day before. The threshold of 500 MB an hour is that of Slips. Nothing is reported \
-                until the host has been watched for a week. A backup counts as usual after some runs; its \
+                until the host has been watched for a week. A backup joins the baseline after some runs; its \
                 first run to a new place looks the same as theft, and is reported. Only reported by \
                 default.",
     },
@@ -168,7 +168,7 @@ pub(super) const ROWS: &[KindRow] = &[
         report_only_by_default: true,
         technique: "T1496",
         description: "At least three of seven measures of one of our own hosts, as a client or as a server of \
-                one service, are at the same time far above what is usual for it at this hour of the week: \
+                one service, are at the same time far above its baseline for this hour of the week: \
                 bytes out and in, packets, flows, failed flows, peers, ports. This holds in 7 of 9 windows \
                 of 5 min (RRDtool's defaults, after Brutlag 2000), or the measures have slowly grown to \
                 eight times their values of some weeks ago. Nothing is reported until the host has been \
@@ -194,7 +194,7 @@ pub(super) const ROWS: &[KindRow] = &[
                 host looks up a listed name or sends it in TLS or HTTP, requests a listed URL, or shows a listed JA4 \
                 fingerprint. This raises an alert and never a decision, in every mode but `off`. Each entry is \
                 reported once an hour for a host, and at most 16 entries. For a source outside, a listing adds up \
-                to 20 points to other evidence, unless the mode of this kind is `off` or `observe`.",
+                to 20 points to other evidence, unless the mode of this detection is `off` or `observe`.",
     },
     KindRow {
         kind: Kind::Model,

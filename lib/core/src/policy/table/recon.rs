@@ -69,7 +69,7 @@ pub(super) const ROWS: &[KindRow] = &[
                 address gets 26 unsolicited packets in 5 min (Merit's telescope: 41,500 a second for \
                 475,000 addresses), one at a large cloud 94 (Cloud Telescope, AWS, May 2023: 21.9 million \
                 for 26 addresses). The slow threshold is the thousand ports that nmap tries, less those \
-                that are open. It is only reported, even if the kind is enforced: such addresses are used \
+                that are open. It is only reported, even if the detection is enforced: such addresses are used \
                 once, and anybody can forge them.",
     },
     KindRow {

@@ -23,14 +23,14 @@ const LOGINS: KindRow = KindRow {
     ttl_seconds: None,
     report_only_by_default: false,
     technique: "T1110",
-    description: "Refused logins cost points of a [balance](../concepts.md#the-balance), which halves in three windows.",
+    description: "Refused logins cost points of a [failure score](../concepts.md#the-failure-score), which halves in three windows.",
 };
 
 const PROBES: KindRow = KindRow {
     kind: Kind::WebScan,
     measure: Measure::Strict(Tries::Probes),
     technique: "T1595.002",
-    description: "Probes in access logs cost points of a [balance](../concepts.md#the-balance), which halves in three windows.",
+    description: "Probes in access logs cost points of a [failure score](../concepts.md#the-failure-score), which halves in three windows.",
     ..LOGINS
 };
 
@@ -44,9 +44,9 @@ const GUESSED_LOGIN: KindRow = KindRow {
     window_seconds: 3_600,
     report_only_by_default: true,
     technique: "T1078",
-    description: "A log shows an accepted password of a stranger after five guesses: refused SSH connections with \
+    description: "A log shows an accepted password of an unknown client after five guesses: refused SSH connections with \
                 passwords, or different names at mail and FTP. This raises a critical alert in every mode but `off`, \
-                and the login earns no standing. It makes no decision, and `threshold` has no effect.",
+                and the login earns no reputation. It makes no decision, and `threshold` has no effect.",
     ..LOGINS
 };
 
@@ -71,7 +71,7 @@ pub(super) const ROWS: &[KindRow] = &[
         measure: Measure::FactCount(Fact::Member),
         technique: "T1210",
         description: "Evidence against a host of the fleet, or against an address that may be a proxy, has reached the \
-                threshold of another kind, and the source is [spared](standing.md#sources-that-are-spared). This raises an alert \
+                threshold of another detection, and the source is [spared](standing.md#sources-that-are-spared). This raises an alert \
                 in every mode but `off`. It makes no decision, and `threshold` has no effect.",
         ..GUESSED_LOGIN
     },
@@ -79,7 +79,7 @@ pub(super) const ROWS: &[KindRow] = &[
         kind: Kind::UnknownLogin,
         measure: Measure::FactCount(Fact::UnknownLogin),
         technique: "T1110",
-        description: "A stranger has sent 15 posts to one path that is not known as a login, with equal answers, less than a minute \
+        description: "An unknown client has sent 15 posts to one path that is not known as a login, with equal answers, less than a minute \
                       apart, and nothing else. The alert has the command that declares it a login. It makes no decision, and \
                       `threshold` has no effect.",
         ..GUESSED_LOGIN
@@ -88,7 +88,7 @@ pub(super) const ROWS: &[KindRow] = &[
         kind: Kind::Compromised,
         measure: Measure::FactCount(Fact::Sign),
         technique: "T1584",
-        description: "One of our own hosts shows a certain [sign](signs.md), or one owner several new kinds within a day. This raises one alert \
+        description: "One of our own hosts shows a certain [indicator](signs.md), or one owner several new types within a day. This raises one alert \
             for the host in every mode but `off`. It makes no decision, and `threshold` has no effect. A [pod that \
             scans](kubernetes.md#pods-that-scan) gets this alert in the place of its node, and a block if its namespace allows that.",
         ..GUESSED_LOGIN

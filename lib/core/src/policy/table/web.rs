@@ -27,7 +27,7 @@ pub(super) const ROWS: &[KindRow] = &[
                 Unencrypted requests are read from packets, and all requests from access logs. Fields of a form and strings of JSON in its body are parameters too, \
                 in the first 8,192 bytes, which is what AWS WAF inspects behind an Application Load \
                 Balancer. One request is enough: a pattern has to leave a string or a number and go on as a \
-                statement. A search for the text of an attack looks the same, so this kind and the next \
+                statement. A search for the text of an attack looks the same, so this detection and the next \
                 four are only reported by default. A field of a body that looks like prose or a log is \
                 ignored.",
     },
@@ -37,8 +37,8 @@ pub(super) const ROWS: &[KindRow] = &[
         "T1190",
         "SQL in a request whose source cannot be verified: only the client's packets are captured, or a \
          proxy on the same host forwards the request and names the client in `X-Forwarded-For`, `Forwarded` \
-         or `X-Real-IP`. Both can be forged, so it is only reported, even if the kind is enforced. The \
-         same applies to the next four kinds.",
+         or `X-Real-IP`. Both can be forged, so it is only reported, even if the detection is enforced. The \
+         same applies to the next four detections.",
     ),
     KindRow {
         kind: Kind::WebXss,
@@ -157,7 +157,7 @@ pub(super) const ROWS: &[KindRow] = &[
         report_only_by_default: false,
         technique: "T1190",
         description: "Access logs show several different requests of one source with SQL, scripts, paths or commands \
-                as for the four kinds above, encrypted or not. One such request may be a search for the text of \
+                as for the four detections above, encrypted or not. One such request may be a search for the text of \
                 an attack, so it is only reported, as the kind of its attack; a client that looks for weak \
                 points sends many. Requests that differ only in their numbers are one, so that the pages of a search \
                 are. The threshold is between those of CrowdSec's http-path-traversal-probing (more than \

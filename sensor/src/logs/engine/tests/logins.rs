@@ -140,7 +140,9 @@ fn old_refused_logins_are_shown_but_block_nobody() {
             format!(
                 "{ATTACKER}: 8 lines of journal on web-1, the last 117 min ago: refused_login, such as user=root"
             ),
-            format!("{ATTACKER} is a stranger: no host has reported a success of it, so it has no credit")
+            format!(
+                "{ATTACKER} is an unknown client: no host has reported a success of it, so it has no credit"
+            )
         ]
     );
 }
