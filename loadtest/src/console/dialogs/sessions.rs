@@ -3,6 +3,7 @@
 use super::desk::{DEADLINE, Desk, OWNER};
 use crate::{console::visitor::Visitor, fleet::consoles::Console};
 use anyhow::ensure;
+use fantoccini::key::Key;
 use netguard_testkit::waiting::Wait;
 
 /// Leaves the owner signed out.
@@ -15,7 +16,10 @@ pub(super) async fn check(desk: &Desk<'_>, console: &Console) -> anyhow::Result<
     while is_signed_in().await? {
         ensure!(wait.pause().await, "carol is still signed in");
     }
-    desk.make("end-session", &[], ("Sign out everywhere", &format!("signed out {OWNER}"))).await?;
+    // The page leaves for the sign-in as soon as its session has ended, so the result may never be visible.
+    desk.open("end-session", &[]).await?;
+    desk.browser.press(Key::Enter).await?;
+    desk.wait_for_activity(&format!("signed out {OWNER}")).await?;
     while desk.read("location.pathname").await? != "/ui/sign-in" {
         ensure!(wait.pause().await, "{OWNER} is still signed in");
         desk.visit("/ui/account").await?;
