@@ -121,6 +121,9 @@ impl LoginHistory {
                 LoginEvidence { is_guessed, entries, ..found }
             }
             Outcome::Refused { logins } => {
+                if event.service.is_application() {
+                    self.standings.add_refusal(event.source);
+                }
                 self.add_guesses(event, logins);
                 self.with_standing(found, event)
             }

@@ -62,6 +62,8 @@ pub struct Standings {
     /// For IPv4 /24s: the day of the last success, and a bit for each visitor and user.
     networks: LaneTable<[u8; 3], (u64, [u64; 4]), 1>,
     strangers: LaneTable<IpAddr, Stranger, 1>,
+    /// The clients that an application has refused during their latest working connections.
+    refused: LaneTable<IpAddr, (), 1>,
     /// Digests of the owners of files, and the inverted ones of reported logins.
     served: LaneTable<u64, (), 1>,
     sites: sites::Sites,
@@ -146,6 +148,7 @@ impl Standings {
             visitors: LaneTable::new(seed),
             networks: LaneTable::new(seed),
             strangers: LaneTable::new(seed),
+            refused: LaneTable::new(seed),
             served: LaneTable::new(seed),
             sites: sites::Sites::new(seed),
             sought: probes::Sought::new(seed),
@@ -226,9 +229,16 @@ impl Standings {
 
     /// Makes a visitor of a client with many working connections, unless a log shows what it really did.
     pub(crate) fn add_working_client(&mut self, source: IpAddr, at: Timestamp) {
-        if self.strangers.find(&holder(source)).is_none() {
-            self.add_visit(holder(source), LastVisit { day: day_of(at), is_browser: false });
+        let source = holder(source);
+        let was_refused = self.refused.find(&source).and_then(|slot| self.refused.remove(slot)).is_some();
+        if !was_refused && self.strangers.find(&source).is_none() {
+            self.add_visit(source, LastVisit { day: day_of(at), is_browser: false });
         }
+    }
+
+    /// Records a refusal in an application's log. Guessers load its form before each try, which must earn no credit.
+    pub(crate) fn add_refusal(&mut self, source: IpAddr) {
+        self.refused.renew(holder(source), MAX_STRANGERS, || ());
     }
 
     /// Records that a client has managed files as a user, in a directory or anywhere.

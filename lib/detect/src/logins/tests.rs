@@ -140,3 +140,15 @@ fn a_forgotten_user_returns_by_a_new_login_and_not_by_an_old_line() {
     });
     assert_eq!(users, [0, 0, 1]);
 }
+
+#[test]
+fn connections_earn_credit_only_if_an_application_refused_no_login_in_them() {
+    let mut history = LoginHistory::new(1);
+    let refusal = event(LoginService::of_application("keycloak"), 0, REFUSED, 0);
+    history.add(&refusal);
+    let mut after_connections = || {
+        history.standings.add_working_client(refusal.source, at(1));
+        history.standings.of(refusal.source, at(1))
+    };
+    assert_eq!([after_connections(), after_connections()], [Standing::Stranger, Standing::Visitor]);
+}

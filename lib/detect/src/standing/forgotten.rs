@@ -29,6 +29,7 @@ impl Standings {
             REALMS.into_iter().chain([Realm::Web]).for_each(|realm| erase(&mut self.logins, (source, realm)));
             erase(&mut self.visitors, source);
             erase(&mut self.strangers, source);
+            erase(&mut self.refused, source);
             self.inside.erase(Prefix::containing(source, 64));
         }
     }
