@@ -26,17 +26,18 @@ start_balancer() {
 # The customers leave first. Then the balancer ends with the other jobs of the stage.
 leave_balancer() { interrupt "$by_tcp" "$by_http"; }
 
-# probe ADDRESS:PORT: lets a new attacker look for secrets, until it gets no answer.
+# probe ADDRESS:PORT [PATH…]: lets a new attacker look for secrets or for these paths, until it gets no answer.
 probe() {
-    local path status not_found=22
+    local path status not_found=22 paths=("${@:2}")
+    [ $# -gt 1 ] || paths=(.env .git/config .git/HEAD .aws/credentials .ssh/id_rsa .svn/entries wp-config.php.bak phpinfo.php
+        config.php.bak backup.sql actuator/env phpmyadmin/index.php)
     add_attacker
-    for path in .env .git/config .git/HEAD .aws/credentials .ssh/id_rsa .svn/entries wp-config.php.bak phpinfo.php \
-        config.php.bak backup.sql actuator/env phpmyadmin/index.php; do
+    for path in "${paths[@]}"; do
         status=0
         http_request "$attacker" "$1" "/$path" &>/dev/null || status=$?
         [ $status = $not_found ] || break
     done
-    check "$attacker has probed at $1" test "$path" != .env
+    check "$attacker has probed at $1" test "$path" != "${paths[0]}"
 }
 # The sensor judges the lines of the shop in their order, so it has then judged all earlier probes too.
 check_direct_probes_are_blocked() {

@@ -67,7 +67,8 @@ eventually "services says that Traefik is protected" service_has traefik/traefik
 check "all its problems have ended" has_problems 0
 
 open_shop
-probe "$traefik_http"
+# Traefik refuses requests for secrets itself. Those for scripts reach the application.
+probe "$traefik_http" {adminer,shell,upload,setup,install,test,db,old,cmd,up}.php
 eventually "an attacker who probes through Traefik is blocked" effective_block "$attacker"
 check "it gets no answer" gets_no_answer "$attacker" "$traefik_http"
 eventually "its event names the application behind Traefik" \
