@@ -20,7 +20,7 @@ use netguard_core::{
     logs::{ApplicationProtocol, KnownLine, LoginMethod, Program},
     time::Timestamp,
 };
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// Reads the lines of one log.
 #[derive(Debug, Default)]
@@ -30,7 +30,8 @@ pub(super) struct LineReader {
     last: Option<(Symbol, Writer)>,
     /// The login in the last line of an application, from which its attempt borrows the account.
     login: Option<ApplicationAttempt>,
-    starts: MessageStarts,
+    /// By the name of the application, since several may write to the journal at one moment.
+    starts: BTreeMap<&'static str, MessageStarts>,
 }
 
 /// How the lines of a program are read.
@@ -80,7 +81,8 @@ impl LineReader {
         self.login = application.and_then(|application| application.log.read(&line.text));
         if let Some(application) = application.filter(|application| application.is_steerable()) {
             let refused = self.login.as_ref().filter(|login| !login.is_accepted).map(|login| login.source);
-            attempt.stated = match self.starts.is_genuine(line, refused) {
+            let starts = self.starts.entry(&application.name).or_default();
+            attempt.stated = match starts.is_genuine(line, refused) {
                 true if application.believes_headers() => Origin::MaybeHeader,
                 true => Origin::Named,
                 false => Origin::Steerable,

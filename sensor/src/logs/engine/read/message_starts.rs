@@ -16,7 +16,7 @@ const SPLIT_FROM_BYTES: usize = 4_096;
 const MAX_SOURCES: usize = 4_096;
 const FORGET_AFTER: Duration = Duration::from_secs(3_600);
 
-/// What the earlier lines of the applications in one log have shown.
+/// What the earlier lines of one application in one log have shown.
 #[derive(Debug, Default)]
 pub(super) struct MessageStarts {
     last_at: Timestamp,

@@ -1,7 +1,10 @@
 //! Logins in the own logs of the catalogue's applications.
 
 use super::scene::{ATTACKER, CUSTOMER, LISTED_PROXY, Scene, blocked, decide};
-use crate::logs::{Author, Log};
+use crate::logs::{
+    Author, Line, Log,
+    engine::{attempt::Origin, read::LineReader},
+};
 use netguard_core::{decision::Verb, evidence::EvidenceRecord, time::Timestamp};
 use netguard_evidence::now;
 use std::{sync::Arc, time::Duration};
@@ -275,5 +278,26 @@ fn lines_of_an_application_that_any_user_can_write_block_nobody_and_name_the_rem
         assert!(site.decisions().iter().all(|(verb, _)| *verb != Verb::Block), "{}", program.name);
         let problem = site.scene.logs.reports().remove(0).cannot_block.unwrap();
         assert!(problem.remedy.contains("from the journal"), "{problem:?}");
+    }
+}
+
+#[test]
+fn a_line_right_after_another_begins_a_message_only_if_that_was_of_another_application() {
+    let log = Scene::new().log("/missing/journal", "");
+    let line = |program: &str, text: String| Line {
+        text: text.into(),
+        at: Timestamp::from_secs(1_000),
+        read_at: Timestamp::from_secs(1_001),
+        log: log.id(),
+        program: program.into(),
+        author: Author::Service,
+        process: None,
+        has_own_source: false,
+    };
+    let refusal = line(GITEA.name, (GITEA.refused)(ATTACKER, "root"));
+    for (program, is_steerable) in [("keycloak", false), ("gitea", true)] {
+        let mut reader = LineReader::default();
+        reader.read(&line(program, "started".to_owned()), &log, None);
+        assert_eq!(reader.read(&refusal, &log, None).stated == Origin::Steerable, is_steerable);
     }
 }
