@@ -50,7 +50,7 @@ impl MessageStarts {
         let Some((surplus, last)) = table.renew(source, MAX_SOURCES, Default::default) else { return false };
         let before = if at.since(*last) < FORGET_AFTER { *surplus } else { 0 };
         (*surplus, *last) = (before.saturating_add(if begins_message { 1 } else { -1 }), at);
-        begins_message && *surplus > 0
+        begins_message && *surplus >= 0
     }
 }
 

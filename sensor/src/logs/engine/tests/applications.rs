@@ -169,6 +169,19 @@ fn a_guesser_is_blocked_while_a_user_is_active_and_the_lines_that_it_adds_about_
 }
 
 #[test]
+fn a_refusal_at_the_moment_of_another_line_gains_a_guesser_one_try() {
+    let mut site = Site::new(&GITEA);
+    site.at = now().saturating_sub(Duration::from_secs(60));
+    site.write("router: completed GET /explore".to_owned());
+    let tries = site.guesses_until_blocked(1, |site| {
+        site.talk(CUSTOMER, GITEA.port);
+        site.talk(ATTACKER, GITEA.port);
+        site.write((GITEA.refused)(ATTACKER, "root").replace(":0:", ":40000:"));
+    });
+    assert_eq!(tries, Some(10));
+}
+
+#[test]
 fn a_user_who_mistypes_three_times_before_each_login_is_not_blocked() {
     for (program, logins) in [(&GITEA, 10), (&MINIFLUX, 10), (&PROXMOX, 2)] {
         let mut site = Site::new(program);
