@@ -12,7 +12,7 @@ pub(super) fn read(root: &Path, surface: &mut Surface) {
     }
     let settings = crate::reference::configuration::render(None);
     add_settings(&settings, surface);
-    for row in table_rows(&page("detection.md")).filter(|row| row.header[0] == "kind") {
+    for row in table_rows(&page("detection.md")).filter(|row| row.header[0] == "detection") {
         surface.add(format!("kind {}", row.code(0)), "");
     }
     for row in table_rows(&page("metrics.md")).filter(|row| row.header[0] == "metric") {
