@@ -141,7 +141,9 @@ impl Scene<'_> {
         if let Watch::Log(name) = self.watch {
             wait_until("the log is read", async || {
                 let mut logs = self.admin.status().await?.logs.into_iter().filter_map(|log| log.status);
-                Ok(logs.any(|log| log.log == name && log.state() == v1::LogState::Read).then_some(()))
+                // Traefik's common format is reported as forgeable if a line was written while the sensor restarted.
+                let is_read = |state| matches!(state, v1::LogState::Read | v1::LogState::NotUnderstood);
+                Ok(logs.any(|log| log.log == name && is_read(log.state())).then_some(()))
             })
             .await?;
         }

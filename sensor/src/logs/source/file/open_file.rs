@@ -123,7 +123,7 @@ impl OpenFile {
             tail: Vec::new(),
             splitter,
             is_protected,
-            is_after_write: false,
+            is_after_write: position.offset == 0,
             grew_at: now,
         }
     }
