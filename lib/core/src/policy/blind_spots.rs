@@ -16,7 +16,8 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
             "Protocols that only go one way (logs, metrics, media) look like small floods, so floods of them \
              are reported only from the upper threshold on. Where a sensor sees only one direction, one \
              datagram in ten counts. A flood that the service answers is not detected by this detection: see \
-             `amplification` and `http_flood`. A single source that sends to one port of a multicast group \
+             `amplification` and `http_flood`. Nor is one at a closed port, as long as the kernel refuses half of it (net.ipv4.icmp_msgs_per_sec), since the \
+             clients of a service that is down look the same. A single source that sends to one port of a multicast group \
              is taken for a stream, and one that sends packets inside a tunnel for a tunnel."
         }
         Kind::IcmpFlood => "Floods of a few hundred messages a second, which affect only very small hosts.",

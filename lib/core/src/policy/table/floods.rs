@@ -205,7 +205,7 @@ pub(super) const ROWS: &[KindRow] = &[
         report_only_by_default: false,
         technique: "T1498.001",
         description: "One host gets many ICMP or ICMPv6 messages of any kind. The threshold of 1,000 a second is \
-                as much as Linux sends of them itself (net.ipv4.icmp_msgs_per_sec).",
+                as much as Debian 12 sends of them itself (net.ipv4.icmp_msgs_per_sec).",
     },
     KindRow {
         kind: Kind::IcmpFlood,
