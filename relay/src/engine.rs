@@ -116,6 +116,11 @@ impl Engine {
 
     fn on_events(&mut self, events: Vec<RelayEvent>) {
         let now = Instant::now();
+        let needs_extensions = self.needs_extensions();
+        let events = events.into_iter().flat_map(|event| {
+            let extensions = if needs_extensions { event.extensions() } else { Vec::new() };
+            extensions.into_iter().chain([event])
+        });
         for event in events {
             if event.is_selected(&self.types) && self.output.selects(&event) {
                 self.queue.push(event, now);
@@ -123,6 +128,12 @@ impl Engine {
                 self.queue.skip(event.cursor().to_owned(), now);
             }
         }
+    }
+
+    /// Returns whether the target learns of a new end only from a `decision` event.
+    fn needs_extensions(&self) -> bool {
+        let selects = |wanted: &str| self.types.iter().any(|selected| selected == wanted);
+        self.output.keeps_decisions() || (selects("decision") && !selects("import"))
     }
 
     /// Sends all batches that are due, up to the maximum number of requests in flight.

@@ -1,7 +1,7 @@
 //! Events as the relay receives them.
 
 use netguard_core::{
-    event::{Event, EventContext, EventRecord, OtherEvent, Severity},
+    event::{Event, EventContext, EventRecord, NewEnd, OtherEvent, Severity},
     time::Timestamp,
 };
 use netguard_proto::{convert, v1};
@@ -11,6 +11,9 @@ use std::{
     borrow::Cow,
     sync::{Arc, OnceLock},
 };
+
+/// Separates the id of an import's event from the number of a decision that it has extended.
+pub(crate) const EXTENSION_MARK: char = '+';
 
 /// The reason why an event cannot be written in a format.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -109,6 +112,26 @@ impl RelayEvent {
             || self.event_type().is_some_and(|event_type| {
                 event_type == "lost" || types.iter().any(|selected| *selected == event_type)
             })
+    }
+
+    /// Returns a `decision` event for each decision that this event of an import has extended. They have no positions.
+    pub(crate) fn extensions(&self) -> Vec<Self> {
+        let record = (self.event_type().as_deref() == Some("import")).then(|| self.record());
+        let Some(Ok(EventRecord { at, context, event: Event::Import(import), .. })) = record else {
+            return Vec::new();
+        };
+        let events = (1_usize..).zip(import.new_ends.iter().flat_map(NewEnd::events));
+        let single = events.map(|(number, event)| {
+            let record = EventRecord::new(*at, context.clone(), Event::Decision(event));
+            let received = v1::Event {
+                cursor: String::new(),
+                json: record.to_json(),
+                severity: v1::Severity::from(record.severity()).into(),
+                id: format!("{}{EXTENSION_MARK}{number}", self.id()),
+            };
+            Self { received, installation: self.installation.clone(), record: OnceLock::new() }
+        });
+        single.collect()
     }
 
     /// Returns the type. In most events it is the first field, and the others need not be read.

@@ -63,6 +63,11 @@ pub trait Output: Send + Sync {
         false
     }
 
+    /// Returns whether the target has a key for each decision in force.
+    fn keeps_decisions(&self) -> bool {
+        self.is_cache()
+    }
+
     /// Creates a connection. Each request that is in flight at the same time has its own.
     ///
     /// Errors: what to correct. The output pauses.

@@ -6,7 +6,7 @@ use crate::{
     config::OutputConfig,
     coordinators::Coordinators,
     engine::{Progress, send, shortened},
-    event::RelayEvent,
+    event::{EXTENSION_MARK, RelayEvent},
     format::Encode,
     output::{Outcome, Sink},
 };
@@ -171,16 +171,16 @@ async fn send_again(
 }
 
 async fn find(coordinators: &Coordinators, ids: &[String]) -> Result<Vec<Arc<RelayEvent>>, String> {
-    let request = FindEventsRequest { ids: ids.to_vec() };
+    let stored = ids.iter().map(|id| id.split_once(EXTENSION_MARK).map_or(id.as_str(), |(import, _)| import));
+    let request =
+        FindEventsRequest { ids: stored.map(str::to_owned).collect::<BTreeSet<_>>().into_iter().collect() };
     let found = coordinators.call(FIND_TIMEOUT, |channel| async move {
         let mut client = RelayServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES);
         client.find_events(request).await
     });
     let found = found.await?;
     let installation: Arc<str> = found.installation.into();
-    Ok(found
-        .events
-        .into_iter()
-        .map(|event| Arc::new(RelayEvent::from(event).of_installation(&installation)))
-        .collect())
+    let events = found.events.into_iter().map(|event| RelayEvent::from(event).of_installation(&installation));
+    let events = events.flat_map(|event| event.extensions().into_iter().chain([event]));
+    Ok(events.filter(|event| ids.iter().any(|id| id == event.id())).map(Arc::new).collect())
 }

@@ -14,6 +14,7 @@ mod people;
 mod registry;
 mod rollouts;
 
+use decisions::ListPart;
 use netguard_cluster::raft::AppliedEvent;
 use netguard_core::{
     decision::Origin,
@@ -78,7 +79,9 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         | Command::Expire => return Vec::new(),
         Command::Release { .. } => return Vec::from_iter(decisions::released(outcome)),
         Command::Import(import) | Command::ImportAt { import, .. } => {
-            return decisions::imported(Origin::Import, &import.reason, outcome, changes);
+            let (reason, first_id, entries) = (&import.reason, import.first_id, import.entries.len());
+            let part = ListPart { origin: Origin::Import, reason, first_id, entries };
+            return decisions::imported(part, outcome, entry);
         }
         Command::AllowlistAdd { prefix, reason, expires_at } => lists::added(*prefix, reason, *expires_at),
         Command::Allow(allow) => return lists::allowed(allow, outcome),
@@ -149,7 +152,7 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         | Command::Expect { .. }
         | Command::Quality(_) => return Vec::new(),
         Command::Model(command) => return Vec::from_iter(models::requested(command)),
-        Command::Feed(command) => return feeds::changed(command, outcome, changes),
+        Command::Feed(command) => return feeds::changed(command, outcome, entry),
         Command::People(command) => return people::changed(command),
         Command::Identity(command) => registry::identity_changed(command),
         Command::Authority(command) => registry::authority_changed(command),

@@ -16,7 +16,7 @@ pub(super) const MAX_RECENT: usize = 4_096;
 /// The most records that wait for the disk: those of a minute at 500 events a second, in about 64 MiB.
 pub(super) const MAX_UNWRITTEN: usize = 32_768;
 /// The most bytes of records that are kept although they are on the disk, by the length of their JSON.
-const MAX_RECENT_BYTES: usize = 8 << 20;
+const MAX_RECENT_BYTES: usize = 2 << 20;
 /// The most positions of coordinators that may have been replaced long ago.
 const MAX_POSITIONS: usize = 32;
 

@@ -24,6 +24,13 @@ pub(super) struct Indexer {
     has_failed: bool,
 }
 
+/// The field of an event's context that names who made the request.
+#[derive(Deserialize)]
+struct Author {
+    #[serde(default)]
+    actor: String,
+}
+
 impl Indexer {
     pub(super) fn new(history: &History, locations: &Locations) -> Self {
         let file = IndexFile::create(history).unwrap_or_else(|error| {
@@ -99,8 +106,10 @@ impl Indexer {
                 None
             }
             "import" => {
-                let actor = emitted.context.actor.as_deref().unwrap_or_default();
-                return self.index.add(number, at, actor, &emitted.event);
+                let Some((event, Author { actor })) = body_of(emitted).zip(body_of(emitted)) else {
+                    return Ok(());
+                };
+                return self.index.add(number, at, &actor, &Event::Import(event));
             }
             "membership" => {
                 if matches!(emitted.event, Event::Membership(MembershipEvent::Initialise)) {

@@ -17,6 +17,7 @@ mod hosts;
 mod id;
 mod json;
 mod log_record;
+mod new_ends;
 mod severity;
 mod syslog;
 mod target;
@@ -43,6 +44,7 @@ pub use hosts::{
 pub use id::{EventId, InvalidEventId};
 pub use json::InvalidEvent;
 pub use log_record::LogRecord;
+pub use new_ends::NewEnd;
 pub use severity::{Severity, UnknownSeverity};
 pub use syslog::SyslogHeader;
 pub use target::EventTarget;
@@ -115,7 +117,8 @@ events! {
     Refused(RefusedEvent) = "refused"
         "An admin's request was refused; `refused_because` gives the reason and what to do.",
     Import(ImportEvent) = "import"
-        "A list was imported, or a feed blocks its entries; a `decision` follows for each new entry.",
+        "A list was imported, or a feed blocks its entries; a `decision` follows for each new entry. `new_ends` lists the \
+         decisions that it extended.",
     Enforced(EnforcedEvent) = "enforced"
         "A responder has read a decision back from its kernel, so it is effective on that host. In a large fleet one event \
          stands for several `responders`, and names the slowest.",

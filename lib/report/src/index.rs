@@ -14,7 +14,7 @@ use foldhash::quality::FixedState;
 use netguard_core::{
     attack::technique_ids,
     decision::{DecisionId, Origin, Verb},
-    event::{DecisionEvent, Event, EventDecision, EventTarget, StoppedEvent},
+    event::{DecisionEvent, Event, EventDecision, EventTarget, NewEnd, StoppedEvent},
     kind::{Category, Kind},
     net::{Prefix, address_to_number, service_name},
 };
@@ -78,7 +78,7 @@ impl Index {
             Event::Stopped(event) => self.add_stopped(new, event),
             Event::Import(event) => {
                 self.imports.add_batch(at, actor, event.reason.as_deref().unwrap_or_default());
-                Ok(())
+                event.new_ends.iter().try_for_each(|end| self.extend(end))
             }
             _ => Ok(()),
         }
@@ -204,6 +204,15 @@ impl Index {
             row.reason = self.table.add_bytes(Section::Reasons, &row, reason)?;
         }
         self.add_chained(Section::Decisions { shard: self.hash(row.source()) % SHARDS }, row)
+    }
+
+    fn extend(&mut self, end: &NewEnd) -> io::Result<()> {
+        for id in &end.ids {
+            if let Some((number, row)) = self.decision(*id)? {
+                self.table.replace(number, &Row { expires_at: end.expires_at.as_micros(), ..row })?;
+            }
+        }
+        Ok(())
     }
 
     /// Fills in what an event says about a decision. Returns `None` for a target that this version does not know.

@@ -4,8 +4,8 @@ use super::*;
 use netguard_core::{
     decision::{DecisionId, Origin, Target, Verb},
     event::{
-        DecisionDetails, DecisionEvent, Event, EventDecision, ImportEvent, StoppedEntry, StoppedEvent,
-        UnblockEvent,
+        DecisionDetails, DecisionEvent, Event, EventDecision, ImportEvent, NewEnd, StoppedEntry,
+        StoppedEvent, UnblockEvent,
     },
     kind::Category,
     location::Location,
@@ -318,6 +318,7 @@ fn the_batches_of_an_import_are_one_list_and_count_apart() {
             unchanged: 0,
             refused: 0,
             reason: Some("spam.txt".into()),
+            new_ends: Vec::new(),
         })
     };
     let imported = |id| {
@@ -335,6 +336,15 @@ fn the_batches_of_an_import_are_one_list_and_count_apart() {
     let only = Selection { origin: Some(Origin::Import), ..Selection::default() };
     let page = index.list(&ListQuery { only, search: Search::new("SPAM"), ..list_query() }).unwrap();
     assert_eq!(page.decisions.len(), 2);
+
+    let Event::Import(counts) = batch() else { unreachable!() };
+    let (verb, expires_at, ids) =
+        (Verb::Block, Timestamp::from_micros(900), vec![made(2).decision(100).id.unwrap()]);
+    let end = NewEnd { verb, ports: None, origin: "import".into(), expires_at, targets: Vec::new(), ids };
+    let again = Event::Import(ImportEvent { new_ends: vec![end], ..counts });
+    let extended = index_of(None, [(1, batch()), (1, imported(1)), (1, imported(2)), (2, again)]);
+    let end_of = |id| extended.decision(made(id).decision(100).id.unwrap()).unwrap().unwrap().1.expires_at;
+    assert_eq!([1, 2].map(|id| end_of(id) == 900), [false, true]);
 
     let after_a_gap = index_of(None, [(1, batch()), (1, imported(1)), (2, imported(2))]);
     let report = after_a_gap.count(&everything()).unwrap();

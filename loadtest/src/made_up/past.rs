@@ -23,7 +23,7 @@ use netguard_testkit::random::SeededRandom;
 use std::{net::IpAddr, time::Duration};
 
 /// The coordinator whose history it is.
-pub(super) const NODE: u64 = 1;
+pub(crate) const NODE: u64 = 1;
 pub(super) const LONGEST_DECISION: Duration = Duration::from_secs(1_800);
 /// Time between two `stopped` events, and the most decisions in one.
 const COUNT_EVERY: Duration = Duration::from_secs(600);
@@ -171,6 +171,7 @@ impl Past {
             Request { id: RequestId(self.new_id()), at, actor, trace: TraceParent::default(), command };
         let (applied, changes) = self.ledger.apply(log_index, &request);
         for mut record in events_of(&AppliedEvent {
+            version: netguard_ledger::NEWEST_VERSION,
             mode_before: Default::default(),
             is_by_lasting_responder: false,
             log_index,

@@ -312,3 +312,28 @@ async fn an_output_gets_only_the_types_that_it_selects() {
     until(|| output.progress.report().position.as_deref() == Some("1")).await;
     assert!(output.target.ids().is_empty());
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_output_of_decisions_gets_an_event_for_each_that_an_import_has_extended() {
+    let new_end = serde_json::json!({
+        "verb": "block", "origin": "import", "expires_at": "2026-01-01T12:10:00.000000+0000",
+        "targets": ["192.0.2.7", "192.0.2.8"], "ids": [format!("{:032x}", 7), format!("{:032x}", 8)],
+    });
+    let counts =
+        serde_json::json!({ "made": 0, "prolonged": 2, "unchanged": 0, "refused": 0, "new_ends": [new_end] });
+    let import = || crate::format::samples::event("import", &counts);
+    for (types, expected) in [(&["decision"][..], &["41.2+1", "41.2+2", "1"][..]), (&[], &["41.2", "1"])] {
+        let output = start(&Target::default(), types);
+        output.events.send(vec![import(), event(1)]).await.unwrap();
+        until(|| output.target.ids().contains(&"1".to_owned())).await;
+        assert_eq!(output.target.ids(), expected);
+    }
+    let mut command = Vec::new();
+    let valkey = crate::format::ValkeyCommand { prefix: "netguard".into() };
+    valkey.encode(&import().extensions()[1], &mut command).unwrap();
+    let command = String::from_utf8(command).unwrap();
+    assert!(
+        command.contains("netguard:blocked:192.0.2.8") && command.ends_with("\r\n1767269400000\r\n"),
+        "{command}"
+    );
+}

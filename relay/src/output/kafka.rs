@@ -116,6 +116,10 @@ impl Output for KafkaConfig {
         Box::new(Json)
     }
 
+    fn keeps_decisions(&self) -> bool {
+        self.decisions_topic.is_some()
+    }
+
     /// With one request in flight, a decision never begins after its end.
     fn limits(&self) -> BatchLimits {
         BatchLimits { in_flight: 1, wait: Duration::from_millis(5), ..BatchLimits::default() }

@@ -1,11 +1,14 @@
 //! Events of commands that make or refuse decisions.
 
+use netguard_cluster::raft::AppliedEvent;
 use netguard_core::{
-    decision::{Decision, Origin, Target},
-    event::{DecisionEvent, Event, EventDecision, HeldBackEvent, ImportEvent, RefusedEvent, RolloutAction},
+    decision::{Decision, DecisionId, Origin, Target},
+    event::{
+        DecisionEvent, Event, EventDecision, HeldBackEvent, ImportEvent, NewEnd, RefusedEvent, RolloutAction,
+    },
     location::Location,
 };
-use netguard_ledger::{Change, Command, Outcome, Refusal};
+use netguard_ledger::{Change, Command, Entry, Outcome, Refusal};
 
 /// Returns the decisions that a command made, prolonged or lifted. If there are very many, only the first ones.
 pub(super) fn decisions_in(outcome: &Outcome) -> &[Decision] {
@@ -77,27 +80,42 @@ pub(super) fn released(outcome: &Outcome) -> Option<Event> {
     Some(made(decision))
 }
 
-/// Returns an event with the counts of an import, and one for each source that it added.
-pub(super) fn imported(origin: Origin, reason: &str, outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
+/// A part of a list that is blocked.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ListPart<'a> {
+    pub(super) origin: Origin,
+    pub(super) reason: &'a str,
+    /// Its new decisions have this id and the following ones.
+    pub(super) first_id: DecisionId,
+    pub(super) entries: usize,
+}
+
+/// Returns an event with the counts of an import and the decisions that it extended, and one for each source that it added.
+pub(super) fn imported(part: ListPart<'_>, outcome: &Outcome, entry: &AppliedEvent) -> Vec<Event> {
     let Outcome::Imported(imported) = outcome else { return Vec::new() };
+    let is_new = |put: &&Entry| put.decision.0.wrapping_sub(part.first_id.0) < part.entries as u128;
+    let puts = entry.changes.iter().filter_map(|change| match change {
+        Change::Put(put) => Some(put),
+        _ => None,
+    });
+    // Coordinators of the previous release make an event for each extension, and all have to count events alike.
+    let (single, extended): (Vec<_>, Vec<_>) = puts.partition(|put| entry.version < 8 || is_new(put));
     let counts = Event::Import(ImportEvent {
         made: imported.made.into(),
         prolonged: imported.prolonged.into(),
         unchanged: imported.unchanged.into(),
         refused: imported.refused.len() as u64,
-        reason: (!reason.is_empty()).then(|| reason.to_owned()),
+        reason: (!part.reason.is_empty()).then(|| part.reason.to_owned()),
+        new_ends: NewEnd::of(part.origin, extended),
     });
-    let added = changes.iter().filter_map(|change| match change {
-        Change::Put(entry) => {
-            let decision = EventDecision {
-                id: Some(entry.decision),
-                origin: Some(origin.name().to_owned()),
-                expires_at: Some(entry.expires_at),
-                ..EventDecision::new(entry.verb, &entry.target)
-            };
-            Some(Event::Decision(DecisionEvent { decision, extended: None, location: Location::default() }))
-        }
-        _ => None,
+    let added = single.into_iter().map(|put| {
+        let decision = EventDecision {
+            id: Some(put.decision),
+            origin: Some(part.origin.name().to_owned()),
+            expires_at: Some(put.expires_at),
+            ..EventDecision::new(put.verb, &put.target)
+        };
+        Event::Decision(DecisionEvent { decision, extended: None, location: Location::default() })
     });
     std::iter::once(counts).chain(added).collect()
 }

@@ -1,17 +1,21 @@
 //! Events of the commands about feeds. Their blocks are reported like those of imports.
 
-use super::decisions;
+use super::decisions::{self, ListPart};
+use netguard_cluster::raft::AppliedEvent;
 use netguard_core::{
     decision::Origin,
     event::{Event, FeedEvent},
 };
-use netguard_ledger::{Change, FeedCommand, FeedOutcome, Outcome};
+use netguard_ledger::{FeedCommand, FeedOutcome, Outcome};
 
-pub(super) fn changed(command: &FeedCommand, outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
+pub(super) fn changed(command: &FeedCommand, outcome: &Outcome, entry: &AppliedEvent) -> Vec<Event> {
     let name = command.name().to_owned();
     match (command, outcome) {
-        (FeedCommand::Block { .. }, _) => {
-            decisions::imported(Origin::Feed, &format!("listed by the feed {name}"), outcome, changes)
+        (FeedCommand::Block { first_id, prefixes, .. }, _) => {
+            let reason = &format!("listed by the feed {name}");
+            let part =
+                ListPart { origin: Origin::Feed, reason, first_id: *first_id, entries: prefixes.len() };
+            decisions::imported(part, outcome, entry)
         }
         (FeedCommand::Remove { .. }, _) => {
             vec![Event::Feed(FeedEvent {

@@ -105,6 +105,11 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("made", "Number of new decisions."),
     ("met", "Whether the firewall rules applied to the packet."),
     ("mode", "`simulate` or `enforce`, the mode of the whole policy."),
+    (
+        "new_ends",
+        "The decisions that an import has extended, grouped by `verb`, `ports`, `origin` and the new `expires_at`. Each group lists \
+         its `targets` and their `ids`.",
+    ),
     ("previous_mode", "The mode before this version of the policy, if it was another one."),
     ("name", "The agent's name, if the token is for a single name; or the name of the feed."),
     ("networks", "Networks that the sensor reports and no admin has accepted yet."),

@@ -149,11 +149,9 @@ fn commands_of_a_day() -> Vec<Command> {
         verb: Verb::Block,
         kind: None,
         reason: "a list".into(),
-        entries: vec![ImportEntry {
-            prefix: "203.0.113.77".parse().unwrap(),
-            ttl_seconds: 3_600,
-            reason: None,
-        }],
+        entries: ["203.0.113.77", "203.0.113.7"]
+            .map(|source| ImportEntry { prefix: source.parse().unwrap(), ttl_seconds: 3_600, reason: None })
+            .into(),
     };
     let nobody = RefusedEnrolments {
         why: EnrolmentRefusal::Expired,
@@ -349,6 +347,7 @@ pub(super) fn replicated() -> Vec<String> {
         let request = Request { id: RequestId(log_index.into()), at, actor, trace: trace(), command };
         let (applied, changes) = ledger.apply(log_index, &request);
         let entry = AppliedEvent {
+            version: netguard_ledger::NEWEST_VERSION,
             mode_before: Default::default(),
             is_by_lasting_responder: false,
             log_index,

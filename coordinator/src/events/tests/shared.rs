@@ -38,6 +38,7 @@ pub(super) fn entry_of(ledger: &mut Ledger, second: u64, command: Command) -> Ap
     };
     let (applied, changes, own_blocks) = apply_with_own_blocks(ledger, log_index, &request);
     AppliedEvent {
+        version: netguard_ledger::NEWEST_VERSION,
         mode_before: Default::default(),
         is_by_lasting_responder: false,
         log_index,

@@ -7,14 +7,14 @@ use super::{
 use crate::events::events_of;
 use netguard_core::{
     decision::{Decision, DecisionId, Ports, Proof, SimulationCause, Verb},
-    event::{DecisionEvent, Event, EventDecision, ExpireEvent, UnblockEvent},
+    event::{DecisionEvent, Event, EventDecision, ExpireEvent, NewEnd, UnblockEvent},
     identity::Role,
     net::{NeverBlockEntry, Prefix},
     rollout::RolloutId,
 };
 use netguard_ledger::{Allow, AllowEntry, Command, FeedCommand, Import, ImportEntry};
 use proptest::{prelude::*, sample::select};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 const SOURCES: [&str; 5] = ["198.18.0.1", "198.18.0.2", "198.18.4.200", "198.18.0.0/24", "198.18.0.0/16"];
 
@@ -104,23 +104,45 @@ proptest! {
             .chain(feed_commands().into_iter().take(1))
             .chain(long_list.into_iter().filter(|_| has_long_list));
         let mut ledger = enforcing();
-        let mut held = BTreeSet::new();
+        let mut held = BTreeMap::new();
         let mut second = 0;
         for (pause, command) in first.map(|command| (0, command)).chain(steps) {
             second += pause;
             for record in events_of(&entry_of(&mut ledger, second, command)) {
                 match record.event {
                     Event::Decision(DecisionEvent { decision, .. }) if !decision.is_simulated() => {
-                        held.insert(key(&decision));
+                        held.insert(key(&decision), decision.expires_at);
+                    }
+                    Event::Import(import) => {
+                        for DecisionEvent { decision, .. } in import.new_ends.iter().flat_map(NewEnd::events) {
+                            prop_assert!(held.insert(key(&decision), decision.expires_at).is_some(), "{decision} is new");
+                        }
                     }
                     Event::Unblock(UnblockEvent { decision, .. }) | Event::Expire(ExpireEvent::Decision(decision)) => {
-                        prop_assert!(decision.is_simulated() || held.remove(&key(&decision)), "{decision} ends twice");
+                        prop_assert!(decision.is_simulated() || held.remove(&key(&decision)).is_some(), "{decision} ends twice");
                     }
                     _ => {}
                 }
             }
-            let enforced: BTreeSet<_> = ledger.entries().map(|it| key(&EventDecision::new(it.verb, &it.target))).collect();
-            prop_assert_eq!(held.symmetric_difference(&enforced).next(), None);
+            let enforced = ledger.entries().map(|it| (key(&EventDecision::new(it.verb, &it.target)), Some(it.expires_at)));
+            let enforced: BTreeMap<_, _> = enforced.collect();
+            // A decision that a feed has released may end earlier than announced, and its `expire` event then says so.
+            prop_assert_eq!(enforced.iter().find(|(key, end)| held.get(*key) < Some(end)), None);
+            prop_assert_eq!(held.len(), enforced.len());
         }
     }
+}
+
+#[test]
+fn the_extensions_of_a_list_are_one_event_since_version_8() {
+    let mut ledger = enforcing();
+    entry_of(&mut ledger, 0, import(1_000, 0..50, None));
+    let mut entry = entry_of(&mut ledger, 60, import(2_000, 0..51, None));
+    let events: Vec<_> = events_of(&entry).into_iter().map(|record| record.event).collect();
+    let [Event::Import(import), Event::Decision(new)] = &events[..] else { panic!("{events:?}") };
+    let [end] = &import.new_ends[..] else { panic!("{import:?}") };
+    assert_eq!(end.ids, (1_000..1_050).map(DecisionId).collect::<Vec<_>>());
+    assert_eq!(new.decision.id, Some(DecisionId(2_050)));
+    entry.version = 7;
+    assert_eq!(events_of(&entry).len(), 52);
 }

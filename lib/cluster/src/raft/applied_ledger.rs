@@ -18,9 +18,10 @@ use tokio::sync::watch;
 const MAX_REVISIONS: usize = 16_384;
 /// Number of applied commands kept for readers of events.
 const MAX_EVENTS: usize = 4_096;
-/// Memory limit of each of the two histories, since one command can import a thousand entries and one revision can end
-/// every decision. Ordinary ones take less than 1 KiB each.
+/// Memory limit of these commands, since one can import a thousand entries. Ordinary ones take less than 1 KiB each.
 const MAX_BYTES: usize = 32 << 20;
+/// The same for commands whose events are in the coordinator's history. Other readers can do without them.
+const MAX_RECORDED_BYTES: usize = 1 << 20;
 /// Estimated size of a change's texts on the heap: a trace, or the reason of a typical never-block entry.
 const CHANGE_TEXT_BYTES: usize = 64;
 /// Estimated ratio of a command's size in memory to its encoded size, in which small numbers and short texts take
@@ -47,28 +48,33 @@ struct RecentHistory {
     events: BoundedHistory<AppliedEvent>,
 }
 
-/// The newest items of a history, limited in number and in memory. It always contains the last one.
+/// The newest items of a history, each with its size. It always contains the last one.
 #[derive(Debug)]
 struct BoundedHistory<T> {
     items: VecDeque<(Arc<T>, usize)>,
-    bytes: usize,
+    size: usize,
 }
 
 impl<T> Default for BoundedHistory<T> {
     fn default() -> Self {
-        Self { items: VecDeque::new(), bytes: 0 }
+        Self { items: VecDeque::new(), size: 0 }
     }
 }
 
 impl<T> BoundedHistory<T> {
-    /// Adds an item of this size. Returns the newest of the items that were removed for it, if any.
-    fn push(&mut self, one: Arc<T>, bytes: usize, most: usize) -> Option<Arc<T>> {
-        self.items.push_back((one, bytes));
-        self.bytes = self.bytes.saturating_add(bytes);
+    fn push(&mut self, one: T, size: usize) {
+        self.items.push_back((Arc::new(one), size));
+        self.size = self.size.saturating_add(size);
+    }
+
+    /// Removes the oldest item while there are more than `most`, or their size is above its limit. Returns the last removed one.
+    fn trim(&mut self, most: usize, limit: impl Fn(&T) -> usize) -> Option<Arc<T>> {
         let mut removed = None;
-        while self.items.len() > most || (self.bytes > MAX_BYTES && self.items.len() > 1) {
-            let Some((oldest, bytes)) = self.items.pop_front() else { break };
-            self.bytes = self.bytes.saturating_sub(bytes);
+        while let count @ 2.. = self.items.len()
+            && let Some((oldest, size)) =
+                self.items.pop_front_if(|(oldest, _)| count > most || self.size > limit(oldest))
+        {
+            self.size = self.size.saturating_sub(size);
             removed = Some(oldest);
         }
         removed
@@ -129,6 +135,7 @@ impl AppliedLedger {
             for event in events {
                 recent.push(event);
             }
+            recent.trim(ledger.decision_count(), self.recorded_events.accepted_index());
         }
         self.publish_ledger(ledger, log_index);
     }
@@ -206,11 +213,19 @@ impl RecentHistory {
                 pushed: OnceLock::new(),
             };
             self.revision = event.applied.revision;
-            let bytes = size_of::<RevisionChanges>() + size_of_changes(&event.changes);
-            self.revisions.push(Arc::new(changes), bytes, MAX_REVISIONS);
+            self.revisions.push(changes, event.changes.len());
         }
         let bytes = size_of_event(&event);
-        if let Some(removed) = self.events.push(Arc::new(event), bytes, MAX_EVENTS) {
+        self.events.push(event, bytes);
+    }
+
+    /// Keeps what suits this number of decisions in force, and a history that has the events up to a log index.
+    fn trim(&mut self, decisions: usize, recorded: u64) {
+        // For a responder that has missed more changes, all decisions are the shorter message.
+        self.revisions.trim(MAX_REVISIONS, |_| decisions.max(MAX_REVISIONS));
+        let limit =
+            |event: &AppliedEvent| if event.log_index <= recorded { MAX_RECORDED_BYTES } else { MAX_BYTES };
+        if let Some(removed) = self.events.trim(MAX_EVENTS, limit) {
             self.complete_after = removed.log_index;
         }
     }
@@ -243,6 +258,7 @@ mod tests {
         };
         let (applied, changes) = ledger.apply(n, &request);
         AppliedEvent {
+            version: netguard_ledger::NEWEST_VERSION,
             mode_before: Default::default(),
             is_by_lasting_responder: false,
             log_index: n,
@@ -271,8 +287,10 @@ mod tests {
         );
         assert_eq!(published.changes_after(last), Some(vec![]));
         assert_eq!(published.changes_after(last + 1), None, "a revision of another ledger");
-        assert_eq!(published.changes_after(9), None);
-        assert_eq!(published.changes_after(10).map(|all| all.len()), Some(MAX_REVISIONS));
+        // Each revision has two changes.
+        let oldest = last - MAX_REVISIONS as u64 / 2;
+        assert_eq!(published.changes_after(oldest - 1), None);
+        assert_eq!(published.changes_after(oldest).map(|all| all.len()), Some(MAX_REVISIONS / 2));
         assert_eq!(published.committed_at(last), Some(Timestamp::from_secs(last)));
         assert_eq!((published.committed_at(9), published.committed_at(last + 1)), (None, None));
         assert_eq!(published.log_events_after(last - MAX_EVENTS as u64 - 1), None);
@@ -309,7 +327,7 @@ mod tests {
             published.publish(&ledger, u64::from(n), vec![event]);
         }
         let recent = published.recent.lock().unwrap();
-        assert!(recent.events.bytes <= MAX_BYTES && recent.revisions.bytes <= MAX_BYTES);
+        assert!(recent.events.size <= MAX_BYTES);
         assert!((2..100).contains(&recent.events.items.len()), "{}", recent.events.items.len());
         let (oldest, newest) = (recent.complete_after, recent.revision);
         drop(recent);
@@ -324,5 +342,11 @@ mod tests {
         published.publish(&ledger, 101, vec![event]);
         let lifted = published.changes_after(newest).unwrap();
         assert_eq!(lifted.iter().map(|revision| revision.changes.len()).collect::<Vec<_>>(), [100_000]);
+        assert_eq!(published.changes_after(newest - 1), None, "more changes than decisions in force");
+
+        published.recorded_events.accepted.set(watch::channel(101).1).unwrap();
+        let event = apply(&mut ledger, 102);
+        published.publish(&ledger, 102, vec![event]);
+        assert_eq!(published.events_begin_after(), 101, "large commands go when their events are recorded");
     }
 }

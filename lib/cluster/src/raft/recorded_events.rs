@@ -47,6 +47,11 @@ impl RecordedEvents {
         }
     }
 
+    /// Returns the log index up to which the history has accepted the events.
+    pub(super) fn accepted_index(&self) -> u64 {
+        self.accepted.get().map_or(0, |accepted| *accepted.borrow())
+    }
+
     /// Returns the log index of the newest snapshot that waits.
     pub(super) fn waiting(&self) -> watch::Receiver<u64> {
         self.waiting.subscribe()

@@ -131,6 +131,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                             request,
                             applied,
                             changes: changes.into(),
+                            version: self.ledger.version(),
                             mode_before,
                             is_by_lasting_responder,
                             own_blocks,

@@ -125,6 +125,8 @@ pub struct AppliedEvent {
     pub request: Request,
     pub applied: Applied,
     pub changes: Arc<[Change]>,
+    /// The version of the cluster after the command.
+    pub version: u16,
     /// The mode of the policy before the command.
     pub mode_before: netguard_core::policy::Mode,
     /// Whether a responder that is not ephemeral sent the command. The ledger may no longer know it.

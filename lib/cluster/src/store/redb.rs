@@ -11,8 +11,8 @@ use std::{fs::File, ops::RangeInclusive, path::Path};
 
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 const VALUES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("values");
-/// Size of redb's cache, the same as sled's.
-const CACHE_BYTES: usize = 16 << 20;
+/// Size of redb's cache. Raft reads only the newest entries again, and the kernel caches the file too.
+const CACHE_BYTES: usize = 2 << 20;
 
 /// A log in redb: a copy-on-write tree in one file, with checksums. Writes are committed without durability. A sync
 /// is an empty durable commit, which makes all commits before it durable.

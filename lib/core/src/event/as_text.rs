@@ -74,3 +74,25 @@ pub(super) mod optional {
         T::from_text(&text).map(Some).ok_or_else(|| D::Error::custom("a time or an id in another format"))
     }
 }
+
+/// The same for a list.
+pub(super) mod list {
+    use super::{AsText, Deserializer, Serializer};
+    use serde::Deserialize;
+
+    #[derive(Deserialize)]
+    struct Item<T: AsText>(#[serde(deserialize_with = "super::deserialize")] T);
+
+    pub(in super::super) fn serialize<T: AsText, S: Serializer>(
+        values: &[T],
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(values.iter().map(AsText::to_text))
+    }
+
+    pub(in super::super) fn deserialize<'de, T: AsText, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Vec<T>, D::Error> {
+        Ok(Vec::<Item<T>>::deserialize(deserializer)?.into_iter().map(|item| item.0).collect())
+    }
+}

@@ -1,6 +1,6 @@
 //! Events about the cluster as a whole: its lists, settings, rollouts and members.
 
-use super::as_text;
+use super::{NewEnd, as_text};
 use crate::{identity::TokenId, net::Prefix, rollout::RolloutId, shard::NodeId, time::Timestamp};
 use serde::{Deserialize, Serialize};
 use std::{net::IpAddr, ops::Not};
@@ -15,6 +15,8 @@ pub struct ImportEvent {
     /// The reason that the import gave, which is usually the name of its file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub new_ends: Vec<NewEnd>,
 }
 
 /// A feed after a change.
