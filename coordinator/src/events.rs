@@ -26,6 +26,7 @@ mod past;
 mod peer_events;
 pub mod relay;
 mod replicated;
+mod search;
 mod stream;
 #[cfg(test)]
 mod tests;

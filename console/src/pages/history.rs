@@ -24,7 +24,7 @@ const PAGE: u32 = 50;
 const BATCH: u32 = 1_000;
 /// The number of events from which an action is read in larger steps.
 const LARGE_ACTION: u64 = 10;
-/// Most searches for one page. Each reads 50,000 events in some tenths of a second.
+/// Most searches for one page. Each reads at least 50,000 ordinary events in some tenths of a second.
 const MAX_SEARCHES: usize = 8;
 /// By how much the console may know the cluster's clock wrongly.
 const CLOCK_ERROR_SECONDS: u64 = 2;

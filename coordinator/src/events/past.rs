@@ -3,21 +3,20 @@
 //! Invariant: a page ends at a position in all streams, so that any coordinator finds the events before it, although each has
 //! its own order.
 
-use super::{hub::EventHub, watched_event::WatchedEvent};
+use super::{hub::EventHub, search::Search, watched_event::WatchedEvent};
 use crate::history::{Bookmark, Cursor, EmittedEvent, ReadRecords};
 use crate::redaction::Redaction;
+use netguard_cluster::store::run_blocking;
 use netguard_core::{event::Severity, time::Timestamp};
-use netguard_proto::search::Words;
-use serde_json::Value;
 use std::{collections::VecDeque, sync::Arc};
 use tokio::task::yield_now;
 
-/// The most records that one request searches, which takes some tenths of a second.
-const MAX_SEARCHED: u64 = 50_000;
+/// The most work of one request, which takes some tenths of a second, in blocks that are ruled out by their bytes.
+const MAX_WORK: u32 = 1_024;
+/// The work of reading the records of a block, in the same unit.
+const READING_WORK: u32 = 16;
 /// The most bytes of events in an answer, so that a message with them stays below the 4 MiB that both sides accept.
 const MAX_BYTES: usize = 3 << 20;
-/// The field that every event has, and that would match most numbers.
-const TIMESTAMP: &str = "timestamp";
 
 /// Selects events.
 #[derive(Debug, Clone)]
@@ -66,7 +65,7 @@ struct Section {
 }
 
 impl EventFilter {
-    fn select(&self, event: Arc<EmittedEvent>) -> Option<Arc<EmittedEvent>> {
+    fn select(&self, event: Arc<EmittedEvent>, search: &Search) -> Option<Arc<EmittedEvent>> {
         // Events without an id have no place in other coordinators' histories.
         let is_before =
             self.before.as_ref().is_none_or(|before| event.id().is_some_and(|id| before.covers(id)));
@@ -74,42 +73,28 @@ impl EventFilter {
             && event.is_selected(&self.types)
             && self.since.is_none_or(|since| event.happened_at() >= since)
             && self.until.is_none_or(|until| event.happened_at() < until)
-            && self.severity.is_none_or(|lowest| event.is_at_least(lowest));
+            && self.severity.is_none_or(|lowest| event.is_at_least(lowest))
+            && (self.text.is_empty() || search.may_be_in(event.json().as_bytes()));
         let shown = is_candidate.then(|| self.redaction.event(event));
-        shown.filter(|event| self.text.is_empty() || has_text(event.json(), &self.text))
+        shown.filter(|event| self.text.is_empty() || search.is_in(event.json()))
     }
 }
 
-/// Returns whether a text occurs in a value of an event. Numbers have to be equal to it.
-fn has_text(json: &str, text: &str) -> bool {
-    let words = Words::new(text);
-    if !words.prefixes.is_empty() {
-        return words.are_addresses_in(json) && words.others.iter().all(|word| has_text(json, word));
-    }
-    // JSON escapes these, and nothing else that occurs in our events.
-    let is_escaped = |character: char| matches!(character, '"' | '\\') || character.is_control();
-    if !text.contains(is_escaped) && !json.to_lowercase().contains(text) {
-        return false;
-    }
-    let Ok(Value::Object(fields)) = serde_json::from_str(json) else { return false };
-    fields.iter().any(|(name, value)| name != TIMESTAMP && value_has(value, text))
-}
-
-fn value_has(value: &Value, text: &str) -> bool {
-    match value {
-        Value::String(value) => value.to_lowercase().contains(text),
-        Value::Number(value) => value.to_string() == text,
-        Value::Array(values) => values.iter().any(|value| value_has(value, text)),
-        Value::Object(fields) => fields.values().any(|value| value_has(value, text)),
-        Value::Null | Value::Bool(_) => false,
-    }
+/// Returns when the block at a bookmark begins, if it has no event that is searched for.
+async fn rule_out(bookmark: &Bookmark, search: &Arc<Search>) -> Option<Timestamp> {
+    let block = bookmark.block().filter(|_| search.is_selective())?;
+    let search = Arc::clone(search);
+    let check =
+        move || block.unpack().filter(|(_, bytes)| !search.may_be_in(bytes)).map(|(begins_at, _)| begins_at);
+    run_blocking(check).await.ok()?
 }
 
 impl EventHub {
     /// Returns the newest events that a filter selects, at most `limit`.
     pub(crate) async fn find_past(&self, filter: &EventFilter, limit: usize) -> FoundEvents {
         let mut end = self.end_of_past(filter.before.as_ref()).await;
-        let (mut found, mut searched, mut bytes) = (FoundEvents::default(), 0, 0);
+        let (mut found, mut work, mut bytes) = (FoundEvents::default(), 0, 0);
+        let search = Arc::new(Search::new(&filter.text, &filter.types));
         loop {
             let places = self.shared.history.places_before(end).await;
             if places.is_empty() {
@@ -119,7 +104,13 @@ impl EventHub {
             for bookmark in places.into_iter().rev() {
                 let (begin, position) = (bookmark.place.next, bookmark.place.before.clone());
                 let missing = limit - found.events.len();
-                let section = self.search_section(bookmark, end, filter, missing).await;
+                let section = if let Some(begins_at) = rule_out(&bookmark, &search).await {
+                    work += 1;
+                    Section { begins_at: Some(begins_at), ..Section::default() }
+                } else {
+                    work += READING_WORK;
+                    self.search_section(bookmark, end, (filter, &search), missing).await
+                };
                 found.searched_to = section.begins_at.or(found.searched_to);
                 for (before, event) in section.found.into_iter().rev() {
                     bytes += event.event.json().len();
@@ -132,12 +123,11 @@ impl EventHub {
                 if found.events.len() >= limit {
                     return found.up_to_last();
                 }
-                searched += end.saturating_sub(begin);
                 end = begin;
                 let is_past_period =
                     filter.since.is_some_and(|since| found.searched_to.is_some_and(|at| at < since));
                 found.next = (!is_past_period).then_some(position);
-                if is_past_period || searched >= MAX_SEARCHED {
+                if is_past_period || work >= MAX_WORK {
                     return found;
                 }
             }
@@ -163,7 +153,13 @@ impl EventHub {
     }
 
     /// Searches the records from a place up to number `end`.
-    async fn search_section(&self, from: Bookmark, end: u64, filter: &EventFilter, most: usize) -> Section {
+    async fn search_section(
+        &self,
+        from: Bookmark,
+        end: u64,
+        (filter, search): (&EventFilter, &Search),
+        most: usize,
+    ) -> Section {
         let mut position = from.place.before.clone();
         let mut reader = self.shared.history.reader_at(from);
         let mut section = Section::default();
@@ -175,7 +171,7 @@ impl EventHub {
             let first = reader.next() - records.len() as u64;
             for (_, record) in (first..end).zip(records) {
                 section.begins_at.get_or_insert(record.recorded_at);
-                let selected = record.event.clone().and_then(|event| filter.select(event));
+                let selected = record.event.clone().and_then(|event| filter.select(event, search));
                 let before = selected.is_some().then(|| position.clone());
                 record.advance(&mut position);
                 if let (Some(event), Some(before)) = (selected, before) {
@@ -189,32 +185,5 @@ impl EventHub {
             yield_now().await;
         }
         section
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_text_is_found_in_values_and_not_in_names_or_times() {
-        let json = serde_json::json!({
-            "timestamp": "2026-12-24T22:13:20+0000",
-            "event_type": "decision",
-            "netguard": { "target": "203.0.113.7", "port": 22, "kinds": ["port_scan"], "reason": "the \"B\u{dc}RO\"" },
-        });
-        for (text, is_found) in [
-            ("203.0.113", true),
-            ("port_scan", true),
-            ("decision", true),
-            ("22", true),
-            ("\"b\u{fc}ro\"", true),
-            ("target", false),
-            ("22:13", false),
-            ("24", false),
-        ] {
-            assert_eq!(has_text(&json.to_string(), text), is_found, "{text}");
-        }
-        assert!(!has_text("{", "x"));
     }
 }

@@ -65,18 +65,22 @@ impl BlockHeader {
         is_possible.then_some(header)
     }
 
-    /// Returns the records with their numbers, or `None` if they are damaged.
-    pub(super) fn records(&self, compressed: &[u8]) -> Option<Vec<(u64, Record)>> {
+    /// Returns the records in their stored form, or `None` if they are damaged.
+    pub(super) fn unpack(&self, compressed: &[u8]) -> Option<Vec<u8>> {
         if !is_intact(compressed, self.checksum) {
             return None;
         }
-        let bytes = lz4_flex::block::decompress(compressed, usize::try_from(self.bytes).ok()?).ok()?;
-        let (mut rest, mut records) = (bytes.as_slice(), Vec::new());
-        while !rest.is_empty() {
-            records.push(Record::decode(&mut rest)?);
-        }
-        Some(records)
+        lz4_flex::block::decompress(compressed, usize::try_from(self.bytes).ok()?).ok()
     }
+}
+
+/// Returns the records of an unpacked block with their numbers, or `None` if they are damaged.
+pub(super) fn records_in(mut bytes: &[u8]) -> Option<Vec<(u64, Record)>> {
+    let mut records = Vec::new();
+    while !bytes.is_empty() {
+        records.push(Record::decode(&mut bytes)?);
+    }
+    Some(records)
 }
 
 /// Records that will be a block.

@@ -1,7 +1,7 @@
 //! Reads a segment: the blocks in their order, without those that are damaged.
 
 use super::{
-    block::{ALIGNMENT, BlockHeader, MAX_HEADER_BYTES, PREFIX_BYTES},
+    block::{ALIGNMENT, BlockHeader, MAX_HEADER_BYTES, PREFIX_BYTES, records_in},
     record::Record,
 };
 use crate::history::EmittedEvent;
@@ -56,8 +56,13 @@ pub(super) struct FoundBlock {
 impl FoundBlock {
     /// Reads the records with their numbers. Returns `None` if they are damaged.
     pub(super) fn read(&self, segment: &impl ReadAt) -> io::Result<Option<Vec<(u64, Record)>>> {
+        Ok(self.unpack(segment)?.and_then(|bytes| records_in(&bytes)))
+    }
+
+    /// Reads the records in their stored form. Returns `None` if they are damaged.
+    pub(super) fn unpack(&self, segment: &impl ReadAt) -> io::Result<Option<Vec<u8>>> {
         let compressed = read_exactly(segment, self.records_at, self.header.compressed_bytes)?;
-        Ok(compressed.and_then(|compressed| self.header.records(&compressed)))
+        Ok(compressed.and_then(|compressed| self.header.unpack(&compressed)))
     }
 }
 

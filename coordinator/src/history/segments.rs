@@ -56,8 +56,8 @@ pub(super) struct Segments {
 }
 
 /// The segment that a reader has open.
-#[derive(Debug)]
-pub(super) struct OpenSegment {
+#[derive(Debug, Clone)]
+pub(crate) struct OpenSegment {
     file: Arc<File>,
     first: u64,
     offset: u64,
@@ -68,6 +68,21 @@ pub(super) struct OpenSegment {
 pub(crate) struct Bookmark {
     pub(crate) place: Place,
     pub(super) open: Option<OpenSegment>,
+}
+
+impl Bookmark {
+    /// Returns where its block is on the disk, unless the records are in memory.
+    pub(crate) fn block(&self) -> Option<OpenSegment> {
+        self.open.clone()
+    }
+}
+
+impl OpenSegment {
+    /// Returns when the next block begins, and its records in their stored form. Returns `None` if they cannot be read.
+    pub(crate) fn unpack(&self) -> Option<(Timestamp, Vec<u8>)> {
+        let found = find_block(&*self.file, self.offset, self.file.metadata().ok()?.len()).ok()??;
+        Some((found.header.recorded_at, found.unpack(&*self.file).ok()??))
+    }
 }
 
 impl Segments {
@@ -225,12 +240,13 @@ impl Segments {
             if found.header.first >= next {
                 break;
             }
-            if found.header.first > segment.first {
-                places.push(Bookmark {
-                    place: Place { next: found.header.first, before: found.header.before },
-                    open: Some(OpenSegment { file: Arc::clone(&file), first: segment.first, offset }),
-                });
+            if found.header.first == segment.first {
+                places.clear();
             }
+            places.push(Bookmark {
+                place: Place { next: found.header.first, before: found.header.before },
+                open: Some(OpenSegment { file: Arc::clone(&file), first: segment.first, offset }),
+            });
             offset = found.end;
         }
         places
