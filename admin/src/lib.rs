@@ -15,7 +15,7 @@ mod target;
 pub use args::{Cli, EVERYDAY_COMMANDS, ProxyConfigArgs, ProxyKind, with_groups};
 pub use commands::services::describe_services;
 pub use netguard_client::failure::{Failure, failure_from_status as refused_by};
-pub use output::{table, terminal::fit_tables};
+pub use output::{Columns, table, terminal::fit_tables};
 
 use clap::Parser as _;
 use netguard_client::{

@@ -3,11 +3,15 @@
 //! Invariant: fields of the JSON and YAML output are only ever added. Every time appears twice: `x` in ISO 8601 (or
 //! null), and `x_us` in microseconds, as on the wire.
 
+mod columns;
+mod parts;
 pub(crate) mod terminal;
+
+pub use columns::Columns;
+pub(crate) use parts::ListInParts;
 
 use crate::{Failure, cluster::ClusterClock, escape, moment};
 use clap::ValueEnum;
-use comfy_table::Table;
 use netguard_proto::hosts::SMALL_FLEET;
 use serde::Serialize;
 use std::io::Write;
@@ -165,26 +169,7 @@ fn escape_texts(value: &mut serde_norway::Value) {
 /// Formats rows as columns without borders, so that `awk` and `cut` work on them. Every cell is escaped. On a terminal, the table
 /// is no wider than that.
 pub fn table<const N: usize>(header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
-    let escaped =
-        |cell: &String| if cell.is_empty() { "-".to_owned() } else { escape::one_line(cell).into_owned() };
-    let header = header.map(str::to_owned).into();
-    let rows = rows.into_iter().map(|row| row.iter().map(escaped).collect());
-    format_lines(std::iter::once(header).chain(rows).collect(), terminal::width())
-}
-
-/// Formats a header and its rows.
-fn format_lines(mut lines: Vec<Vec<String>>, width: Option<usize>) -> String {
-    if lines.len() < 2 {
-        return "(none)".to_owned();
-    }
-    let is_cut = width.is_some_and(|width| terminal::fit(&mut lines, width));
-    let mut table = Table::new();
-    table.load_style(comfy_table::presets::NOTHING).add_rows(lines);
-    for column in table.column_iter_mut() {
-        column.set_padding((0, terminal::GAP));
-    }
-    let text = table.trim_fmt();
-    if is_cut { text + "\n(--wide shows all)" } else { text }
+    Columns::default().part(header, rows)
 }
 
 /// Formats `name  value` lines with aligned values. Pairs with an empty value are left out.
@@ -221,7 +206,8 @@ mod tests {
         let fitted = |width| {
             let header = ["TARGET", "BYTES", "ORIGIN", "STATE", "REASON"];
             let row = ["2001:db8:1:2::/64", "1200", "detector", "enforced", &"界".repeat(30)];
-            format_lines([header, row].map(|line| line.map(str::to_owned).into()).into(), Some(width))
+            Columns::default()
+                .fitted([header, row].map(|line| line.map(str::to_owned).into()).into(), Some(width))
         };
         assert_eq!(fitted(106).lines().count(), 2, "{}", fitted(106));
         let reason = "界".repeat(17);

@@ -3,7 +3,7 @@
 use crate::{
     escape,
     moment::time_left,
-    output::{View, table, terminal},
+    output::{Columns, View, table, terminal},
 };
 use netguard_proto::json::{Decision, SHORT_ID_DIGITS, WriteResult};
 
@@ -38,7 +38,7 @@ fn row(decision: &Decision, state: &str, now: u64) -> [String; 8] {
     ]
 }
 
-pub(super) fn decisions_table(decisions: &[Decision], now: u64) -> String {
+pub(super) fn decisions_table(columns: &mut Columns, decisions: &[Decision], now: u64) -> String {
     let mut decisions: Vec<&Decision> = decisions.iter().collect();
     if terminal::width().is_some() {
         decisions.sort_by_key(|decision| decision.origin != "admin");
@@ -51,11 +51,11 @@ pub(super) fn decisions_table(decisions: &[Decision], now: u64) -> String {
         [target, verb, state, left, packets, bytes, origin, kinds, id, reason]
     });
     let [target, verb, state, left, origin, kinds, id, reason] = DECISION_COLUMNS;
-    table([target, verb, state, left, "PACKETS", "BYTES", origin, kinds, id, reason], rows)
+    columns.part([target, verb, state, left, "PACKETS", "BYTES", origin, kinds, id, reason], rows)
 }
 
 /// Formats decisions that may have ended, with the times at which they were made.
-pub(super) fn past_table(decisions: &[Decision], now: u64) -> String {
+pub(super) fn past_table(columns: &mut Columns, decisions: &[Decision], now: u64) -> String {
     let rows = decisions.iter().map(|decision| {
         let end = match (decision.lifted_at_us, decision.expires_at_us) {
             (1.., _) => ",lifted",
@@ -77,7 +77,7 @@ pub(super) fn past_table(decisions: &[Decision], now: u64) -> String {
             reasons(decision),
         ]
     });
-    table(
+    columns.part(
         ["AT", "TARGET", "VERB", "STATE", "KINDS", "SERVICE", "HOSTS", "COUNTRY", "NETWORK", "REASON"],
         rows,
     )

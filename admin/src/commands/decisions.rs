@@ -10,12 +10,12 @@ use crate::{
     Failure,
     args::{BlocklistArgs, OriginName, VerbName},
     cluster::{Cluster, Retry},
-    output::{Output, View, limit_or_all},
+    output::{Columns, Format, ListInParts, Output, View, limit_or_all},
 };
 use netguard_client::progress::Progress;
 use netguard_core::decision::Ports;
 use netguard_proto::{
-    json::{Blocklist, WriteResult, format_prefix},
+    json::{Blocklist, Decision, WriteResult, format_prefix},
     v1::{
         BlockRequest, ForgetRequest, ListDecisionsRequest, Origin, ProlongRequest, Selection, UnblockRequest,
         UndoRequest, Verb, WriteResponse, preview_request::Change,
@@ -180,25 +180,9 @@ async fn first_request(args: BlocklistArgs, cluster: &mut Cluster) -> Result<Lis
     })
 }
 
-/// Decisions of the past.
-#[derive(Debug, Serialize)]
-#[serde(transparent)]
-struct PastDecisions<'a>(&'a Blocklist);
-
-impl View for PastDecisions<'_> {
-    fn text(&self, now: u64) -> String {
-        past_table(&self.0.decisions, now)
-    }
-}
-
 impl View for Blocklist {
     fn text(&self, now: u64) -> String {
-        let more = match self.total {
-            _ if !self.more => String::new(),
-            Some(total) => format!("\n(there are {total} decisions: raise --limit to see more of them)"),
-            None => "\n(there are more decisions: raise --limit to see them)".to_owned(),
-        };
-        format!("{}{more}", decisions_table(&self.decisions, now))
+        decisions_table(&mut Columns::default(), &self.decisions, now)
     }
 }
 
@@ -222,13 +206,24 @@ pub(super) async fn list(
 ) -> Result<(), Failure> {
     let (is_count, is_past, limit) = (args.count, args.since.is_some(), limit_or_all(args.limit));
     let request = first_request(args, cluster).await?;
-    let list = fetch(request, if is_count { 1 } else { limit }, cluster).await?;
-    if is_count {
+    let list = if is_count {
+        let list = fetch(request, 1, cluster).await?;
         output.show(&DecisionCount { count: list.total.unwrap_or_default() })?;
-    } else if is_past {
-        output.show(&PastDecisions(&list))?;
+        list
     } else {
-        output.show(&list)?;
+        let (mut parts, table) =
+            (ListInParts::new("decisions"), if is_past { past_table } else { decisions_table });
+        let list = read_pages(request, limit, cluster, |page, _| {
+            let now = output.now();
+            parts.add(&page, |columns| table(columns, &page, now), output)
+        })
+        .await?;
+        parts.end(&list, output)?;
+        list
+    };
+    if list.more && !is_count && !is_past && output.format == Format::Table {
+        let total = list.total.unwrap_or_default();
+        output.write(&format!("(there are {total} decisions: raise --limit to see more of them)"))?;
     }
     for note in &list.notes {
         output.remark(note);
@@ -255,18 +250,33 @@ pub(super) fn origin(name: Option<OriginName>) -> Origin {
     })
 }
 
-/// Reads up to `limit` decisions, page by page.
+/// Reads up to `limit` decisions.
 pub(super) async fn fetch(
-    mut request: ListDecisionsRequest,
+    request: ListDecisionsRequest,
     limit: usize,
     cluster: &mut Cluster,
 ) -> Result<Blocklist, Failure> {
-    let (mut list, mut progress) = (Blocklist::default(), None);
+    let (mut decisions, progress) = (Vec::new(), Progress::start("reading"));
+    let list = read_pages(request, limit, cluster, |page, total| {
+        decisions.extend(page);
+        progress.count(decisions.len() as u64, total.min(limit as u64), "decisions");
+        Ok(())
+    })
+    .await?;
+    Ok(Blocklist { decisions, ..list })
+}
+
+/// Passes up to `limit` decisions to `on_page`, each page with the number of all. Returns the other fields of the list.
+async fn read_pages(
+    mut request: ListDecisionsRequest,
+    limit: usize,
+    cluster: &mut Cluster,
+    mut on_page: impl FnMut(Vec<Decision>, u64) -> Result<(), Failure>,
+) -> Result<Blocklist, Failure> {
+    let (mut list, mut missing) = (Blocklist::default(), limit);
     loop {
-        let missing = limit.saturating_sub(list.decisions.len());
         if missing == 0 {
-            list.more = true;
-            break;
+            return Ok(Blocklist { more: true, ..list });
         }
         request.limit = u32::try_from(missing).map_or(PAGE_SIZE, |missing| missing.min(PAGE_SIZE));
         let page = cluster
@@ -275,7 +285,7 @@ pub(super) async fn fetch(
         // A period such as the last week would move from page to page.
         request.period = request.period.and(page.period);
         let next_page = page.next_page.clone();
-        let page = Blocklist::from(page);
+        let mut page = Blocklist::from(page);
         list.revision = page.revision;
         list.total = list.total.or(page.total);
         if request.page.is_empty() {
@@ -283,19 +293,12 @@ pub(super) async fn fetch(
         }
         // The first page has the number of all.
         request.with_total = false;
-        list.decisions.extend(page.decisions.into_iter().take(missing));
+        page.decisions.truncate(missing);
+        missing -= page.decisions.len();
+        on_page(page.decisions, list.total.unwrap_or(0))?;
         if next_page.is_empty() || next_page == request.page {
-            break;
+            return Ok(list);
         }
         request.page = next_page;
-        if list.decisions.len() < limit {
-            let total = list.total.unwrap_or(0).min(limit as u64);
-            progress.get_or_insert_with(|| Progress::start("reading")).count(
-                list.decisions.len() as u64,
-                total,
-                "decisions",
-            );
-        }
     }
-    Ok(list)
 }

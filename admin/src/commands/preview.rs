@@ -1,6 +1,7 @@
 //! `--preview`: shows what a command would do.
 
 use super::decision_table::decisions_table;
+use crate::output::Columns;
 use crate::{
     Failure,
     args::{
@@ -135,8 +136,13 @@ fn decisions(fate: &str, list: &PreviewedDecisions, now: u64) -> Option<String> 
     let listed = list.decisions.len() as u64;
     let only = if list.count > listed { format!(", of which these are {listed}") } else { String::new() };
     let noun = if list.count == 1 { "decision" } else { "decisions" };
-    (list.count > 0)
-        .then(|| format!("{} {noun} {fate}{only}:\n{}", list.count, decisions_table(&list.decisions, now)))
+    (list.count > 0).then(|| {
+        format!(
+            "{} {noun} {fate}{only}:\n{}",
+            list.count,
+            decisions_table(&mut Columns::default(), &list.decisions, now)
+        )
+    })
 }
 
 /// Describes who communicated, and how far back that is known.

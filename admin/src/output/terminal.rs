@@ -111,7 +111,7 @@ pub(super) fn fit(lines: &mut [Vec<String>], width: usize) -> bool {
     true
 }
 
-fn width_of(text: &str) -> usize {
+pub(super) fn width_of(text: &str) -> usize {
     Span::raw(text).width()
 }
 
