@@ -30,6 +30,7 @@ use super::{
     Witness,
     config::LogsConfig,
     discovery::{Discovery, WantedLogs},
+    position::STORE_EVERY,
     registry::Logs,
     services::{SERVICES, Service},
     statuses::{describe, status, with_gaps},
@@ -67,8 +68,10 @@ const PAUSE_FACTOR: u32 = 200;
 /// How long a program may be silent at a source that has lines of any program. Scanners reach a port on the internet
 /// several times a day.
 const SILENCE: Duration = Duration::from_secs(86_400);
-/// Longest interval between two checks. `netguard services --test` waits for one.
+/// Longest interval between two checks.
 const MAX_PAUSE: Duration = Duration::from_secs(8);
+/// Pause between two checks while `netguard services --test` waits for them.
+const TEST_PAUSE: Duration = Duration::from_millis(100);
 
 /// What packets show of this host, and where the results are stored.
 #[derive(Debug, Clone)]
@@ -87,6 +90,8 @@ pub(super) struct Coverage {
     content: watch::Receiver<LoadedContent>,
     started_at: Instant,
     check_at: Instant,
+    /// Whether `netguard services --test` is running.
+    is_tested: bool,
     host: HostView,
     read_host_at: Instant,
     settled_at: Instant,
@@ -126,6 +131,7 @@ impl Coverage {
             content,
             started_at: now,
             check_at: now + CHECK_EVERY / 2,
+            is_tested: false,
             host: HostView::default(),
             read_host_at: now + SETTLING,
             settled_at: now + SETTLING,
@@ -144,8 +150,10 @@ impl Coverage {
     /// Returns the states of all logs and services, after another check if one is due.
     pub(super) fn report(&mut self) -> LogReport {
         let began = Instant::now();
-        if began >= self.check_at {
-            if Path::new("/proc/sys/net/ipv4/conf").join(test_clients::INTERFACE).exists() {
+        let is_due = began >= self.check_at;
+        self.is_tested = Path::new("/proc/sys/net/ipv4/conf").join(test_clients::INTERFACE).exists();
+        if is_due || self.is_tested && self.started_at.elapsed() >= CHECK_EVERY {
+            if self.is_tested {
                 self.ports.file.checked_at = now();
                 self.settled_at = began + SETTLING;
             }
@@ -153,19 +161,35 @@ impl Coverage {
                 self.ports.missed = ServicesFile::take_missed(&self.sensing.data_dir);
             }
             let before = (self.host.sockets.len(), self.found.len(), self.ports.file.services());
-            self.check();
+            let found = self.check();
+            if is_due {
+                self.confirm(found);
+            }
             self.store();
             if before != (self.host.sockets.len(), self.found.len(), self.ports.file.services()) {
                 self.settled_at = began + SETTLING;
                 self.read_host_at = self.read_host_at.min(self.settled_at);
             }
             let shortest = if began < self.settled_at { CHECK_EVERY } else { MAX_PAUSE };
-            self.check_at = began + (began.elapsed() * PAUSE_FACTOR).clamp(shortest, MAX_PAUSE);
+            if is_due {
+                self.check_at = began + (began.elapsed() * PAUSE_FACTOR).clamp(shortest, MAX_PAUSE);
+            }
         }
         // A source that is blocked now causes no further line.
         self.logs.forget_proxies(|proxy| self.sensing.witness.proxies().blocks_inside(proxy));
         let logs = with_gaps(describe(self.logs.reports()), &self.confirmed);
         LogReport { logs, services: self.ports.file.services(), pods: self.pods.clone() }
+    }
+
+    /// Returns the time until the next report.
+    pub(super) const fn pause(&self) -> Duration {
+        if self.is_tested { TEST_PAUSE } else { STORE_EVERY }
+    }
+
+    fn confirm(&mut self, found: Vec<LogStatus>) {
+        let was_found = |gap: &&LogStatus| self.found.iter().any(|before| before.log == gap.log);
+        self.confirmed = found.iter().filter(was_found).cloned().collect();
+        self.found = found;
     }
 
     fn store(&mut self) {
@@ -181,7 +205,8 @@ impl Coverage {
             && (!service.is_web() || self.discovery.logs_requests_to_journal(service))
     }
 
-    fn check(&mut self) {
+    /// Updates the states of the ports, and returns the gaps.
+    fn check(&mut self) -> Vec<LogStatus> {
         if self.content.has_changed().unwrap_or(false) {
             self.logs.forget_sourceless_lines();
         }
@@ -277,9 +302,7 @@ impl Coverage {
         self.ports.update(&comparison, &seen, &states);
         let problems = self.ports.file.problems(&self.config);
         let found = if self.config.reads_logs() { comparison.gaps(problems) } else { Vec::new() };
-        let was_found = |gap: &&LogStatus| self.found.iter().any(|before| before.log == gap.log);
-        self.confirmed = found.iter().filter(was_found).cloned().collect();
-        self.found = found;
         self.host = host;
+        found
     }
 }

@@ -8,7 +8,7 @@ use super::{
     discovery::Discovery,
     line::LineBatch,
     metrics::LogMetrics,
-    position::{Positions, STORE_EVERY},
+    position::Positions,
     registry::Logs,
     source::{LineSink, StopSignal, file::FileSource, journal::JournalSource, spawn},
     standing_file,
@@ -120,7 +120,7 @@ impl LogSources {
                     *known = current;
                     has_changed
                 });
-                stop.wait(STORE_EVERY, &[]);
+                stop.wait(coverage.pause(), &[]);
                 positions.store_if_due();
                 standing_file::store(
                     &sensing.witness.logins,

@@ -2,6 +2,7 @@
 
 use super::{Format, Host, dialogue, load, namespace::Namespace};
 use anyhow::Context as _;
+use netguard_admin::Columns;
 use netguard_core::{
     escape::one_line,
     identity::Role,
@@ -23,7 +24,8 @@ use std::{
 
 /// Time within which the sensor lists the services, or finds a log and reports its line.
 const PATIENCE: Duration = Duration::from_secs(20);
-const POLL_EVERY: Duration = Duration::from_millis(200);
+const POLL_EVERY: Duration = Duration::from_millis(50);
+const HEADER: [&str; 6] = ["PORT", "SERVICE", "OVER", "ADDRESS SEEN", "BLOCK HOLDS", "REMARK"];
 /// Most addresses of one IP version at which a port is tried.
 const MAX_ADDRESSES: usize = 8;
 
@@ -50,7 +52,7 @@ pub(super) async fn run(host: &Host, sites: &[String], format: Format) -> anyhow
     let mut servers = own_addresses();
     let namespace = Namespace::create(&servers)?;
     let began = Timestamp::from(SystemTime::now());
-    let file = wait_for(host, |file| file.checked_at >= began).await?;
+    let file = wait_for(host, Instant::now() + PATIENCE, |file| file.checked_at >= began).await?;
     anyhow::ensure!(file.checked_at >= began, "the sensor of this host does not work: see `netguard status`");
     servers.retain(|address| file.addresses.contains(address));
     anyhow::ensure!(
@@ -64,18 +66,13 @@ pub(super) async fn run(host: &Host, sites: &[String], format: Format) -> anyhow
         trials.extend(clients.map(|client| Trial::new(target, *client)));
     }
     namespace.for_each(&mut trials, |trial| trial.request(&servers, sites))?;
-    let is_named = |file: &ServicesFile, trial: &Trial<'_>| file.tested.get(&trial.client) >= Some(&began);
-    let after =
-        wait_for(host, |file| trials.iter().all(|it| it.seen.is_none() || is_named(file, it))).await?;
     while_test_clients_are_blocked(&responder, || {
         namespace.for_each(&mut trials, Trial::connect_while_blocked)
     })
     .await
     .context("the test's address could not be blocked")??;
+    let after = conclude(host, &mut trials, began, format).await?;
     drop(namespace);
-    for trial in &mut trials {
-        trial.conclude(is_named(&after, trial), &after);
-    }
     let missed: Vec<_> = trials.iter().filter(|it| it.seen == Some(false)).map(|it| it.client).collect();
     if !missed.is_empty()
         && let Err(error) = ServicesFile::report_missed(&host.directory(Role::Sensor)?, &missed)
@@ -87,11 +84,8 @@ pub(super) async fn run(host: &Host, sites: &[String], format: Format) -> anyhow
     match format {
         Format::Json => say!("{:#}", json!({"tests": trials, "not_tested": untested, "ok": failed == 0})),
         Format::Table => {
-            let header = ["PORT", "SERVICE", "OVER", "ADDRESS SEEN", "BLOCK HOLDS", "REMARK"];
             if trials.is_empty() {
                 say!("Nothing was tested, since this host has no service that the test can reach.");
-            } else {
-                say!("{}", netguard_admin::table(header, trials.iter().map(Trial::cells)));
             }
             untested.iter().for_each(|what| say!("Not tested: {}.", one_line(what)));
         }
@@ -100,9 +94,44 @@ pub(super) async fn run(host: &Host, sites: &[String], format: Format) -> anyhow
     Ok(())
 }
 
-/// Returns the sensor's file as soon as a condition holds, or as it is after the longest wait.
-async fn wait_for(host: &Host, is_done: impl Fn(&ServicesFile) -> bool) -> anyhow::Result<ServicesFile> {
-    let deadline = Instant::now() + PATIENCE;
+/// Waits until logs have named the clients, and prints each row of the table when it is known. Returns the sensor's last file.
+async fn conclude(
+    host: &Host,
+    trials: &mut [Trial<'_>],
+    began: Timestamp,
+    format: Format,
+) -> anyhow::Result<ServicesFile> {
+    let mut columns = Columns::default();
+    trials.iter().for_each(|trial| columns.widen(&trial.cells()));
+    if format == Format::Table && !trials.is_empty() {
+        say!("{}", columns.rows([HEADER.map(str::to_owned)]));
+    }
+    let is_named = |file: &ServicesFile, trial: &Trial<'_>| file.tested.get(&trial.client) >= Some(&began);
+    let is_known = |file: &ServicesFile, trial: &Trial<'_>| trial.seen.is_none() || is_named(file, trial);
+    let (deadline, mut open) = (Instant::now() + PATIENCE, Vec::from_iter(trials));
+    loop {
+        let file =
+            wait_for(host, deadline, |file| open.is_empty() || open.iter().any(|it| is_known(file, it)))
+                .await?;
+        let is_late = Instant::now() >= deadline;
+        for trial in open.extract_if(.., |trial| is_late || is_known(&file, trial)) {
+            trial.conclude(is_named(&file, trial), &file);
+            if format == Format::Table {
+                say!("{}", columns.rows([trial.cells()]));
+            }
+        }
+        if open.is_empty() {
+            return Ok(file);
+        }
+    }
+}
+
+/// Returns the sensor's file as soon as a condition holds, or as it is at the deadline.
+async fn wait_for(
+    host: &Host,
+    deadline: Instant,
+    is_done: impl Fn(&ServicesFile) -> bool,
+) -> anyhow::Result<ServicesFile> {
     loop {
         let file = load(host);
         if file.as_ref().is_ok_and(&is_done) || Instant::now() >= deadline {
