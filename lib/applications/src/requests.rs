@@ -39,6 +39,8 @@ fn only_post() -> Vec<String> {
 pub(crate) struct PathPattern {
     pub(crate) text: String,
     segments: Vec<String>,
+    /// The [`bit_of`] each segment other than `*`.
+    bits: u64,
     /// Whether any segments may follow.
     is_open: bool,
 }
@@ -58,8 +60,21 @@ impl TryFrom<String> for PathPattern {
                 "a path begins with `/` and has no query; `*` is a whole segment, and `**` is the last one",
             );
         }
-        Ok(Self { text, segments, is_open })
+        let bits = segments.iter().filter(|it| *it != "*").fold(0, |bits, it| bits | bit_of(it.as_bytes()));
+        Ok(Self { text, segments, bits, is_open })
     }
+}
+
+/// Returns one bit that is the same for equal segments, so that most rules are ruled out without comparing texts.
+fn bit_of(segment: &[u8]) -> u64 {
+    1 << (segment.iter().fold(0_u8, |sum, byte| sum.wrapping_mul(31).wrapping_add(*byte)) % 64)
+}
+
+/// The segments of a request's path.
+#[derive(Debug)]
+pub(crate) struct Segments<'a> {
+    names: Vec<&'a [u8]>,
+    bits: u64,
 }
 
 /// Lengths of a response: `6`, `65-700` or `2000-`.
@@ -98,7 +113,7 @@ impl<'a> Request<'a> {
     }
 
     /// Returns the segments, without the parameters after `;` that servers for Java ignore.
-    pub(crate) fn segments(&self) -> Vec<&[u8]> {
+    pub(crate) fn segments(&self) -> Segments<'_> {
         let mut segments = Vec::new();
         for segment in self.path.split(|byte| *byte == b'/') {
             match segment.split(|byte| *byte == b';').next().unwrap_or_default() {
@@ -109,12 +124,18 @@ impl<'a> Request<'a> {
                 name => segments.push(name),
             }
         }
-        segments
+        let bits = segments.iter().fold(0, |bits, name| bits | bit_of(name));
+        Segments { names: segments, bits }
     }
 }
 
 impl RequestRule {
-    pub(crate) fn matches(&self, request: &Request<'_>, segments: &[&[u8]]) -> bool {
+    #[inline]
+    pub(crate) fn matches(&self, request: &Request<'_>, segments: &Segments<'_>) -> bool {
+        self.path.bits & !segments.bits == 0 && self.matches_exactly(request, &segments.names)
+    }
+
+    fn matches_exactly(&self, request: &Request<'_>, segments: &[&[u8]]) -> bool {
         let Request { logged, query, .. } = request;
         let has_query = |wanted: &String| {
             let query: Vec<u8> = percent_decode(query).collect();

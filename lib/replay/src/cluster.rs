@@ -17,8 +17,9 @@ use netguard_proto::convert::as_received;
 use netguard_sensor::logs::Visit;
 use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
-/// How often the judge forgets what has expired. That only frees memory.
+/// How often the judge forgets what has expired. That only frees memory, so a quiet log needs it less often.
 const TICK_EVERY: Duration = Duration::from_secs(3_600);
+const TICK_EVERY_RECORDS: u64 = 256;
 const MAX_JUDGE_BYTES: usize = 64 << 20;
 
 pub(crate) struct Cluster {
@@ -69,7 +70,7 @@ impl Cluster {
     ) -> anyhow::Result<Vec<Decision>> {
         let record = as_received(record)
             .context("a coordinator would refuse this evidence: please report that as a bug")?;
-        if now.since(self.ticked_at) >= TICK_EVERY {
+        if now.since(self.ticked_at) >= TICK_EVERY && self.records.is_multiple_of(TICK_EVERY_RECORDS) {
             self.ticked_at = now;
             self.judge.tick(now);
         }

@@ -8,12 +8,18 @@ use netguard_sensor::logs::{ConfiguredFormats, LogId, ReplaySensor, SavedLine, S
 use std::{
     cmp::Reverse,
     collections::{BTreeSet, BinaryHeap},
-    fs,
+    fs, io, iter,
+    panic::resume_unwind,
     path::{Path, PathBuf},
+    sync::mpsc,
+    thread,
 };
 
 /// Most files that are replayed, or searched for logs.
 const MAX_FILES: usize = 10_000;
+/// Lines that are passed to the judging thread at once, and the batches that wait for it: about a MiB of usual lines.
+const BATCH_LINES: usize = 512;
+const WAITING_BATCHES: usize = 4;
 
 struct File {
     path: PathBuf,
@@ -23,16 +29,22 @@ struct File {
     open: Option<(SavedLog, Option<SavedLine>)>,
 }
 
-pub(crate) struct Files<'a> {
-    options: &'a Replay,
+/// What reading the files leads to, in the order of time.
+pub(crate) enum Read {
+    /// A line, with the place of its file in [`Files::logs`].
+    Line(usize, SavedLine),
+    Ended(usize, Box<SavedLog>),
+    Skipped(PathBuf, anyhow::Error),
+}
+
+pub(crate) struct Files {
+    program: Option<String>,
     /// The format of the option `--format`, which applies to all logs.
     format: Option<AccessFormat>,
     configured: ConfiguredFormats,
     files: Vec<File>,
     /// The time of each file's next line, and its place in `files`.
     queue: BinaryHeap<Reverse<(Timestamp, usize)>>,
-    /// The file of the line that was returned last.
-    current: Option<usize>,
 }
 
 /// Adds the files below a directory. Links to directories are not followed, since they can form a loop.
@@ -50,21 +62,20 @@ fn list(directory: &Path, found: &mut Vec<PathBuf>, summary: &mut Summary) {
     }
 }
 
-impl<'a> Files<'a> {
+impl Files {
     /// Reads the first line of each log. In directories, files without one are skipped, and so are empty files beside others.
     pub(crate) fn open(
-        options: &'a Replay,
+        options: &Replay,
         format: Option<AccessFormat>,
         sensor: &mut ReplaySensor,
         summary: &mut Summary,
     ) -> anyhow::Result<Self> {
         let mut all = Self {
-            options,
+            program: options.program.clone(),
             format,
             configured: ConfiguredFormats::of_this_host(),
             files: Vec::new(),
             queue: BinaryHeap::new(),
-            current: None,
         };
         let mut seen = BTreeSet::new();
         for named in &options.files {
@@ -104,7 +115,7 @@ impl<'a> Files<'a> {
     }
 
     fn begin(&self, path: &Path) -> anyhow::Result<(SavedLog, Option<SavedLine>)> {
-        let mut log = SavedLog::open(path, self.options.program.as_deref(), self.format_of(path))?;
+        let mut log = SavedLog::open(path, self.program.as_deref(), self.format_of(path))?;
         let first = log.next_line()?;
         Ok((log, first))
     }
@@ -113,39 +124,53 @@ impl<'a> Files<'a> {
         self.queue.peek().map(|Reverse((at, _))| *at).unwrap_or_default()
     }
 
-    /// Returns the earliest line, with the name of its file. The rest of a damaged file is skipped.
-    pub(crate) fn next(
-        &mut self,
-        sensor: &mut ReplaySensor,
-        summary: &mut Summary,
-    ) -> Option<(&str, LogId, SavedLine)> {
-        if let Some(place) = self.current.take() {
-            self.advance(place, sensor, summary);
-        }
-        loop {
-            let Reverse((_, place)) = self.queue.pop()?;
-            if let File { path, open: None, .. } = &self.files[place] {
-                self.files[place].open = self.begin(path).map_err(|error| summary.skip(path, &error)).ok();
-            }
-            if let Some(line) = self.files[place].open.as_mut().and_then(|(_, next)| next.take()) {
-                self.current = Some(place);
-                return Some((&self.files[place].name, self.files[place].id, line));
-            }
-        }
+    /// Returns the name of each file, and its id in the sensor.
+    pub(crate) fn logs(&self) -> Vec<(String, LogId)> {
+        self.files.iter().map(|file| (file.name.clone(), file.id)).collect()
     }
 
-    fn advance(&mut self, place: usize, sensor: &mut ReplaySensor, summary: &mut Summary) {
+    /// Reads and parses all lines on another thread, which ends soon after the iterator is dropped.
+    pub(crate) fn read_ahead(mut self) -> io::Result<impl Iterator<Item = Read>> {
+        let (sender, receiver) = mpsc::sync_channel(WAITING_BATCHES);
+        let reader = thread::Builder::new().name("read".to_owned()).spawn(move || {
+            while !self.queue.is_empty() {
+                let mut batch = Vec::with_capacity(BATCH_LINES + 2);
+                while batch.len() < BATCH_LINES
+                    && let Some(Reverse((_, place))) = self.queue.pop()
+                {
+                    self.read(place, &mut batch);
+                }
+                if sender.send(batch).is_err() {
+                    return;
+                }
+            }
+        })?;
+        let mut reader = Some(reader);
+        // A summary of only the first lines must not pass for the whole one.
+        let end =
+            iter::from_fn(move || reader.take()?.join().map_or_else(|panic| resume_unwind(panic), |()| None));
+        Ok(receiver.into_iter().flatten().chain(end))
+    }
+
+    /// Adds the next line of a file to a batch. The rest of a damaged file is skipped.
+    fn read(&mut self, place: usize, batch: &mut Vec<Read>) {
+        if let File { path, open: None, .. } = &self.files[place] {
+            match self.begin(path) {
+                Ok(open) => self.files[place].open = Some(open),
+                Err(error) => batch.push(Read::Skipped(path.clone(), error)),
+            }
+        }
         let file = &mut self.files[place];
         let Some((log, next)) = &mut file.open else { return };
+        batch.extend(next.take().map(|line| Read::Line(place, line)));
         *next = log.next_line().unwrap_or_else(|error| {
-            summary.skip(&file.path, &error.context(format!("only what follows line {}", log.lines)));
+            let error = error.context(format!("only what follows line {}", log.lines));
+            batch.push(Read::Skipped(file.path.clone(), error));
             None
         });
-        if let Some(line) = next {
-            return self.queue.push(Reverse((line.at, place)));
+        match next {
+            Some(line) => self.queue.push(Reverse((line.at, place))),
+            None => batch.extend(file.open.take().map(|(log, _)| Read::Ended(place, log.into()))),
         }
-        summary.add_file(&file.name, log);
-        sensor.remove_log(file.id);
-        file.open = None;
     }
 }

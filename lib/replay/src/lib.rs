@@ -16,7 +16,7 @@ pub use summary::Summary;
 use anyhow::Context as _;
 use clap::{Args, ValueEnum};
 use cluster::Cluster;
-use files::Files;
+use files::{Files, Read};
 use netguard_client::progress::Progress;
 use netguard_core::{
     decision::Decision,
@@ -166,10 +166,23 @@ impl Replay {
         if logs.files.is_empty() {
             return Ok(summary);
         }
-        let mut files = Files::open(&logs, format, &mut sensor, &mut summary)?;
+        let files = Files::open(&logs, format, &mut sensor, &mut summary)?;
         let mut cluster = Cluster::new(policy, files.first_time())?;
-        let mut done = 0_u64;
-        while let Some((file, log, line)) = files.next(&mut sensor, &mut summary) {
+        let (mut done, opened) = (0_u64, files.logs());
+        for read in files.read_ahead()? {
+            let ((file, log), line) = match read {
+                Read::Line(place, line) => (&opened[place], line),
+                Read::Ended(place, log) => {
+                    let (name, id) = &opened[place];
+                    summary.add_file(name, &log);
+                    sensor.remove_log(*id);
+                    continue;
+                }
+                Read::Skipped(path, error) => {
+                    summary.skip(&path, &error);
+                    continue;
+                }
+            };
             done += 1;
             if done.is_multiple_of(8_192) {
                 progress.count(done, 0, "lines");
@@ -180,7 +193,7 @@ impl Replay {
                 continue;
             }
             let (mut has_evidence, refusable) = (false, sensor.refusable());
-            for record in sensor.judge(log, line) {
+            for record in sensor.judge(*log, line) {
                 has_evidence |= is_against_source(&record);
                 for decision in
                     cluster.observe(&record, at).with_context(|| format!("{file}, line {number}"))?

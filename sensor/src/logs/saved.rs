@@ -262,7 +262,9 @@ impl Parser {
         number: u64,
     ) -> Result<SavedLine, Skipped> {
         let header = SyslogMessage::read(line, self.clock);
-        let application = self.program.as_ref().and_then(|name| application_of(name.as_bytes()));
+        let application = self.program.as_ref().map(|name| name.as_bytes());
+        let application =
+            application.filter(|name| Program::from_name(name).is_none()).and_then(application_of);
         // The time and the first words of an application's line may look like a header.
         let is_own_line = application.is_some_and(|it| it.log.read(line).is_some());
         let (name, text, process): (Symbol, _, _) =

@@ -96,9 +96,11 @@ impl<'a> Machine<'a> {
     /// Adds the size of a value.
     fn count(&mut self, value: &Value<'a>) -> Result<(), Failure> {
         self.created_bytes = self.created_bytes.saturating_add(value.own_bytes());
-        if let Value::Text(text) = value {
-            self.read_bytes = self.read_bytes.saturating_add(text.len());
-        }
+        self.count_read(if let Value::Text(text) = value { text.len() } else { 0 })
+    }
+
+    fn count_read(&mut self, bytes: usize) -> Result<(), Failure> {
+        self.read_bytes = self.read_bytes.saturating_add(bytes);
         if self.created_bytes > MAX_CREATED_BYTES || self.read_bytes > MAX_READ_BYTES {
             Err(Failure::Limit)
         } else {
@@ -160,9 +162,7 @@ impl Node {
     fn value<'a>(&'a self, machine: &mut Machine<'a>) -> Outcome<'a> {
         match self {
             Self::Fixed(fixed) => Ok(fixed.value()),
-            Self::Field(section, name) => {
-                Ok(Value::from(machine.scope.event.get(*section, name.digest()).unwrap_or_default()))
-            }
+            Self::Field(..) => Ok(Value::from(self.plain_text(machine).unwrap_or_default())),
             Self::Event => Ok(Value::Structure(Structure::Event(machine.scope.event))),
             Self::Queue => Ok(Value::Structure(Structure::Queue(machine.scope.queue))),
             Self::Local(place) => machine.locals.get(*place).cloned().ok_or(Failure::Missing),
@@ -262,8 +262,16 @@ impl Node {
                 false
             }
             Self::Test(operator, parts) => {
+                if let Some((left, right)) = parts.0.plain_text(machine).zip(parts.1.plain_text(machine)) {
+                    machine.count_read(left.len() + right.len())?;
+                    return test(*operator, &Value::from(left), &Value::from(right));
+                }
                 let (left, right) = (parts.0.eval(machine)?, parts.1.eval(machine)?);
                 test(*operator, &left, &right)?
+            }
+            Self::OneOf(of, texts) if matches!(**of, Self::Field(..)) => {
+                let text = of.text(machine)?;
+                texts.iter().any(|other| *other == *text)
             }
             Self::OneOf(of, texts) => match of.eval(machine)? {
                 Value::Text(text) => texts.iter().any(|other| *other == *text),
@@ -276,8 +284,24 @@ impl Node {
         })
     }
 
+    #[inline]
     fn text<'a>(&'a self, machine: &mut Machine<'a>) -> Result<Cow<'a, str>, Failure> {
-        self.eval(machine)?.into_text()
+        match self.plain_text(machine) {
+            Some(text) => machine.count_read(text.len()).map(|()| text.into()),
+            None => self.eval(machine)?.into_text(),
+        }
+    }
+
+    /// Returns the text of a field or a constant. Most operands are one, and a [`Value`] takes longer to copy than to compare.
+    #[inline]
+    fn plain_text<'a>(&'a self, machine: &Machine<'a>) -> Option<&'a str> {
+        match self {
+            Self::Field(section, name) => {
+                Some(machine.scope.event.get(*section, name.digest()).unwrap_or_default())
+            }
+            Self::Fixed(Fixed::Text(text)) => Some(text),
+            _ => None,
+        }
     }
 
     /// Whether the node is a constant.

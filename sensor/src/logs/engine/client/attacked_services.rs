@@ -59,8 +59,18 @@ fn likeliest(host: &Host, finding: &Finding, now: Timestamp) -> Option<Connectio
             found.age <= PREFERRED_FOR
                 && own_ports.is_some_and(|own| own.contains(&found.port) || found.is_web())
         };
-        connections
-            .filter(|found| AccountService::at_port(found.port).is_none() && !found.is_ssh)
-            .min_by_key(|found| (!is_preferred(found), found.age, !found.is_web()))
+        let rank = |found: &Connection| (!is_preferred(found), found.age, !found.is_web());
+        let mut best = None;
+        for found in connections {
+            // A busy source has many connections, and most are ruled out by their age alone.
+            let is_too_old = matches!(best, Some(((false, age, _), _)) if age < found.age);
+            if is_too_old || found.is_ssh || AccountService::at_port(found.port).is_some() {
+                continue;
+            }
+            if best.is_none_or(|(known, _)| rank(&found) < known) {
+                best = Some((rank(&found), found));
+            }
+        }
+        best.map(|(_, found)| found)
     })
 }
