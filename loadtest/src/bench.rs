@@ -4,7 +4,11 @@ mod coordinator;
 pub mod drop;
 pub mod engine;
 mod host;
+mod past;
 pub(crate) mod sensor;
+mod single_host;
+mod wide;
+mod year;
 
 use crate::world::become_root;
 use clap::{Args, Subcommand};
@@ -28,6 +32,12 @@ pub enum Benchmark {
     Host(host::HostArgs),
     /// Measure whether the memory of a coordinator levels off during days with short blocks.
     Coordinator(coordinator::CoordinatorArgs),
+    /// Time every command and every page of the console at two sizes, and print how each grows.
+    Wide(wide::WideArgs),
+    /// Measure start and memory of a host that imports the same list again and again.
+    Past(past::PastArgs),
+    /// Measure start and memory of a coordinator during a simulated year of hourly imports and detections.
+    Year(year::YearArgs),
 }
 
 /// Runs a benchmark and prints its figures.
@@ -38,9 +48,14 @@ pub fn run(args: &BenchArgs) -> anyhow::Result<ExitCode> {
         Benchmark::Engine(args) => engine::run(args),
         Benchmark::Coordinator(args) => Ok(coordinator::run(args)),
         Benchmark::Drop(args) => drop::run(args),
-        Benchmark::Host(args) => {
-            become_root()?;
-            tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(host::run(args))
-        }
+        Benchmark::Host(args) => as_root(host::run(args)),
+        Benchmark::Wide(args) => as_root(wide::run(args)),
+        Benchmark::Past(args) => as_root(past::run(args)),
+        Benchmark::Year(args) => Ok(year::run(args)),
     }
+}
+
+fn as_root(benchmark: impl Future<Output = anyhow::Result<ExitCode>>) -> anyhow::Result<ExitCode> {
+    become_root()?;
+    tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(benchmark)
 }

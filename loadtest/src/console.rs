@@ -16,7 +16,7 @@ mod live;
 mod load;
 mod obedient;
 mod operation;
-mod pages;
+pub(crate) mod pages;
 mod paint;
 mod programs;
 mod provider;

@@ -32,6 +32,24 @@ fn parse_running_time(statistics: &str) -> Duration {
     Duration::from_nanos(nanoseconds.unwrap_or(0))
 }
 
+/// Returns the processor time of a process, also of its threads that have ended, in steps of 10 ms.
+pub(crate) fn cpu_time_of_process(pid: u32) -> anyhow::Result<Duration> {
+    ticks_from_field(pid, 14)
+}
+
+/// Returns the same for the children of this process that have ended.
+pub(crate) fn cpu_time_of_children() -> anyhow::Result<Duration> {
+    ticks_from_field(std::process::id(), 16)
+}
+
+/// Adds two successive fields of `proc_pid_stat(5)`: the time in user mode, and that in the kernel.
+fn ticks_from_field(pid: u32, field: usize) -> anyhow::Result<Duration> {
+    let statistics = fs::read_to_string(format!("/proc/{pid}/stat"))?;
+    let (_, from_third) = statistics.rsplit_once(')').context("a process has no name")?;
+    let ticks = from_third.split_whitespace().skip(field - 3).take(2).map(str::parse::<u64>);
+    Ok(Duration::from_millis(ticks.sum::<Result<u64, _>>()? * 10))
+}
+
 /// Returns the processor time that the calling thread has used.
 pub(crate) fn cpu_time_of_this_thread() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);

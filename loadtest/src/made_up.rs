@@ -73,7 +73,7 @@ impl Week {
         let (admin, attacker) = (&site.coordinators.admin, attacks::MOST_FREQUENT.to_string());
         admin.wait_until_effective(&attacker, places::HOSTS, DEADLINE).await?;
         agents.wait_for_traffic(admin).await?;
-        models::learn(&agents, admin).await?;
+        models::learn(&agents, &site).await?;
         models::add_quality(admin).await?;
         agents.silence_one(admin).await?;
         decoys::add_honeytokens(&site).await?;

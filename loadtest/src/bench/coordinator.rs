@@ -31,7 +31,7 @@ const TIME_OF_BATCH: Duration = Duration::from_secs(10);
 const BLOCK_TIME: Duration = Duration::from_secs(60);
 const SAMPLES: u32 = 10;
 /// The time within which a program at rest returns free memory to the kernel. In real time, ten decisions a second count as rest.
-const REST: Duration = Duration::from_secs(45);
+pub(super) const REST: Duration = Duration::from_secs(45);
 /// The most by which the memory may grow in the second half of a run that has levelled off.
 const MAX_LATE_GROWTH: f64 = 1.1;
 
@@ -90,10 +90,7 @@ async fn measure(decisions: u32) -> anyhow::Result<Vec<Sample>> {
     };
     let coordinator = start(&config, &drain).await?;
     coordinator.readiness.ready().await;
-    // Only enforced blocks leave repeat offenders, and removals for bouncers.
-    let base_version = coordinator.consensus.ledger().policy_version();
-    let policy = Box::new(Policy { mode: Mode::Enforce, ..Policy::default() });
-    commit(&coordinator.consensus, Command::PolicyApply { policy, base_version }).await?;
+    enforce(&coordinator.consensus).await?;
 
     println!("| decisions | hours | MiB | MiB at rest |\n|---|---|---|---|");
     let (began, batches, mut samples) = (now(), decisions / BATCH, Vec::new());
@@ -118,7 +115,14 @@ async fn measure(decisions: u32) -> anyhow::Result<Vec<Sample>> {
     Ok(samples)
 }
 
-async fn propose(consensus: Consensus, number: u32) -> anyhow::Result<()> {
+/// Only enforced blocks leave repeat offenders, and removals for bouncers.
+pub(super) async fn enforce(consensus: &Consensus) -> anyhow::Result<()> {
+    let base_version = consensus.ledger().policy_version();
+    let policy = Box::new(Policy { mode: Mode::Enforce, ..Policy::default() });
+    commit(consensus, Command::PolicyApply { policy, base_version }).await
+}
+
+pub(super) async fn propose(consensus: Consensus, number: u32) -> anyhow::Result<()> {
     // The addresses are public, and those of one hour are in different networks.
     let source = Ipv4Addr::from((20 << 24) + (number % 200_000) * 4_096 + number / 200_000 * 64 + 1);
     let decision = Decision {
@@ -145,7 +149,7 @@ async fn propose(consensus: Consensus, number: u32) -> anyhow::Result<()> {
     commit(&consensus, Command::Propose { decision: Box::new(decision) }).await
 }
 
-async fn commit(consensus: &Consensus, command: Command) -> anyhow::Result<()> {
+pub(super) async fn commit(consensus: &Consensus, command: Command) -> anyhow::Result<()> {
     let (id, actor) = (RequestId(rand::random()), Actor::Leader(consensus.node_id()));
     let applied = consensus.propose(id, actor, TraceParent::default(), command).await?;
     applied.outcome.map(drop).context("the ledger has refused a command")

@@ -24,13 +24,13 @@ return path + "?" + new URLSearchParams(new FormData(form, button));
 
 /// A page, and its address at the console.
 #[derive(Debug, Clone)]
-pub(super) struct Page {
-    pub(super) name: &'static str,
-    pub(super) path: String,
+pub(crate) struct Page {
+    pub(crate) name: &'static str,
+    pub(crate) path: String,
 }
 
 /// Returns all pages for people who are signed in. `attacker` is a blocked address.
-pub(super) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
+pub(crate) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
     let pause = format!("/ui/preview?act=pause-capture&what={host}&ttl=1h");
     let host = format!("/ui/hosts?name={host}");
     let explain = format!("/ui/explain?what={attacker}");

@@ -17,7 +17,7 @@ use netguard_testkit::waiting::Wait;
 use std::time::Duration;
 
 /// The password that each person chooses after opening a sign-in link.
-pub(super) const PASSWORD: &str = "correct horse battery";
+pub(crate) const PASSWORD: &str = "correct horse battery";
 /// Time limit until the overview counts what has happened, on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(60);
 const SESSION: &str = "__Host-netguard";
@@ -109,6 +109,15 @@ impl Visitor {
             }
             ensure!(wait.pause().await, "the overview counts {counted:?} attackers instead of {attackers}");
         }
+    }
+
+    /// Opens the dialog of a change that has no fields, and presses its button.
+    pub(crate) async fn confirm(&self, query: &str) -> anyhow::Result<()> {
+        let fields = hidden_fields(&self.get(&format!("/ui/preview?{query}")).await?.text());
+        let form: Vec<_> = fields.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+        let answer = self.post("/ui/preview", &form).await?;
+        ensure!(answer.status < 400, "{query} got the status {}: {}", answer.status, answer.problem());
+        Ok(())
     }
 
     /// Sends a form.

@@ -3,9 +3,9 @@
 use super::{
     agents::Agents,
     places::{HOSTS, host_address},
-    site::{DEADLINE, POLL_INTERVAL},
+    site::{DEADLINE, POLL_INTERVAL, Site},
 };
-use crate::{bench::sensor::now, fleet::admin_client::AdminClient};
+use crate::{bench::sensor::now, console::visitor::Visitor, fleet::admin_client::AdminClient};
 use anyhow::{Context as _, ensure};
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
@@ -15,8 +15,9 @@ use netguard_learn::{Batch, ScoredHour, made_up::fleet};
 use netguard_proto::v1::{self, preview_request::Change};
 use std::{ops::Range, time::Instant};
 
-/// Plays three days of learning and three of the shadow phase, activates the model, and lets it find a host.
-pub(super) async fn learn(agents: &Agents, admin: &AdminClient) -> anyhow::Result<()> {
+/// Plays three days of learning and three of the shadow phase, activates the model in the console, and lets it find a host.
+pub(super) async fn learn(agents: &Agents, site: &Site) -> anyhow::Result<()> {
+    let admin = &site.coordinators.admin;
     let hour = u32::try_from(now().as_secs() / 3_600)?;
     sample(agents, hour - 144..hour - 72).await?;
     wait_for("shadow", admin).await?;
@@ -28,7 +29,9 @@ pub(super) async fn learn(agents: &Agents, admin: &AdminClient) -> anyhow::Resul
             .await?;
     }
     wait_for("ready", admin).await?;
-    make(Change::ActivateModel(v1::ActivateModelRequest { version: 1 }), admin).await?;
+    let operator = Visitor::sign_in(&site.console, admin, "carol", "operator").await?;
+    operator.confirm("act=activate-model&what=1").await?;
+    wait_for("active", admin).await?;
 
     let mut finding = EvidenceRecord::new(Subject::Source(host_address(2).into()), now(), now());
     finding.counters.add(Fact::UnusualHour, 1);

@@ -2,6 +2,7 @@
 
 use super::{DAY, HOUR, attacks::Schedule, counts::Counts, past::Past, places, site::Site};
 use crate::{bench::sensor::now, console::visitor::Visitor, fleet::Binaries, world::World};
+use netguard_core::event::EventRecord;
 
 const LOG_FILTER: &str = "warn,openraft=error";
 
@@ -23,22 +24,27 @@ pub struct Month {
     pub overview: String,
 }
 
+/// Iterates over this number of events, which span thirty days and end now.
+pub(crate) fn history(events: u32) -> anyhow::Result<impl Iterator<Item = EventRecord>> {
+    // The first hours are left out, so that no event leaves the period before the report is read.
+    let (until, length) = (now(), DAY * 30 - HOUR * 3);
+    let since = until.saturating_sub(length);
+    let (mut schedule, mut past, mut played) = (Schedule::ending_at(until), Past::begin(since)?, 0_u32);
+    // The time passes with the events, so that the last one is from now.
+    let attacks = std::iter::repeat_with(move || {
+        past.play(&schedule.ordinary(since.saturating_add(length / events * played)));
+        let new = past.take_events();
+        played = played.saturating_add(u32::try_from(new.len()).unwrap_or(u32::MAX));
+        new
+    });
+    Ok(attacks.flatten().take(events as usize))
+}
+
 impl Month {
     /// Starts a coordinator whose history has this number of events, and reads its report.
     pub async fn report(world: &World, binaries: &Binaries, events: u32) -> anyhow::Result<Self> {
-        // The first hours are left out, so that no event leaves the period before the report is read.
-        let (until, length) = (now(), DAY * 30 - HOUR * 3);
-        let since = until.saturating_sub(length);
-        let (mut schedule, mut past, mut played) = (Schedule::ending_at(until), Past::begin(since)?, 0_u32);
-        // The time passes with the events, so that the last one is from now.
-        let attacks = std::iter::repeat_with(|| {
-            past.play(&schedule.ordinary(since.saturating_add(length / events * played)));
-            let new = past.take_events();
-            played = played.saturating_add(u32::try_from(new.len()).unwrap_or(u32::MAX));
-            new
-        });
         let mut counts = Counts::default();
-        let history = attacks.flatten().take(events as usize).inspect(|record| counts.add(record));
+        let history = history(events)?.inspect(|record| counts.add(record));
         let mut site = Site::start(world, binaries, LOG_FILTER, &places::database(), history).await?;
 
         let tally = site.wait_for_report(counts.decisions).await?;

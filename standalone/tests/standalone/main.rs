@@ -22,6 +22,7 @@ mod nginx_logins;
 mod one_host;
 mod outcomes;
 mod own_application;
+mod reboot;
 mod refused_probes;
 mod services;
 mod sizes;

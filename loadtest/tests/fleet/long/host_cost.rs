@@ -44,3 +44,22 @@ async fn an_idle_sensor_stays_below_15_mib_and_a_coordinator_below_60() -> anyho
     })
     .await
 }
+
+#[test]
+fn every_task_and_page_is_timed_at_two_sizes() {
+    if !has_root() {
+        return;
+    }
+    let lab::Finished { status, figures, .. } = lab::run(&["bench", "wide", "--size", "1000"]);
+    assert!(status.success() && figures["rows"].as_array().unwrap().len() > 100, "{figures}");
+}
+
+#[test]
+fn repeated_imports_are_measured_until_their_blocks_have_expired() {
+    if !has_root() {
+        return;
+    }
+    let lab::Finished { status, figures, .. } =
+        lab::run(&["bench", "past", "--addresses", "2000", "--imports", "1,3", "--rest", "0s"]);
+    assert!(status.success() && figures["samples"][1]["imports"] == 3, "{figures}");
+}

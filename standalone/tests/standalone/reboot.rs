@@ -1,0 +1,39 @@
+//! After a reboot, a host enforces its stored blocks before its coordinator is ready.
+
+use crate::{outcomes::repeat_until, unprotected::Host};
+use anyhow::ensure;
+use netguard_testkit::requirements::has_root;
+use netguard_world::in_world;
+use std::{net::TcpListener, time::Duration};
+
+const BLOCKED: &str = "203.0.113.7";
+const STOP_TIMEOUT: Duration = Duration::from_secs(120);
+
+#[tokio::test]
+async fn stored_blocks_hold_although_the_coordinator_cannot_start() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        let mut host = Host::start(world, "{}").await?;
+        let namespace = host.namespace;
+        let is_blocked =
+            || namespace.run("nft", &["list ruleset"]).is_ok_and(|rules| rules.contains(BLOCKED));
+        host.admin(&["block", BLOCKED])?;
+        repeat_until(&host, is_blocked).await?;
+        host.netguard.terminate(STOP_TIMEOUT).await?;
+        namespace.run("nft", &["flush ruleset"])?;
+
+        let _port_of_peers = namespace.within(|| TcpListener::bind("127.0.0.1:7444"))??;
+        let mut start = namespace.command(env!("CARGO_BIN_EXE_netguard"));
+        start.args(["run", "--enforce", "--config"]).arg(host.scratch.join("standalone.yaml"));
+        let output = start.arg("--data-dir").arg(host.scratch.join("data")).output()?;
+        ensure!(
+            !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("7444"),
+            "{output:?}"
+        );
+        ensure!(is_blocked(), "the block is not restored");
+        Ok(())
+    })
+    .await
+}
