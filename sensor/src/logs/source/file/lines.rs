@@ -175,7 +175,8 @@ mod tests {
                 }
             }
         };
-        assert_eq!(own_sources(&format!("{:4095}\n", "::1 - a")), [true]);
+        assert_eq!(own_sources("::1 - a\n"), [false], "the file may be the rest of a longer one");
+        assert_eq!(own_sources(&format!("{:4087}\n", "::1 - a")), [true]);
         assert_eq!(own_sources("::2 - a\n"), [false], "the write may have continued in the next block");
         assert_eq!(own_sources("::1 - a\n::1 - b\n::12 - c\n::1 - d\n"), [true, true, false, false]);
         let long = own_sources(&format!("::1 - a\n{}", "::2 - b\n".repeat(3_000)));

@@ -123,7 +123,8 @@ impl OpenFile {
             tail: Vec::new(),
             splitter,
             is_protected,
-            is_after_write: position.offset == 0,
+            // Not even the start of a file is certain: an admin may have cut its first lines off.
+            is_after_write: false,
             grew_at: now,
         }
     }
