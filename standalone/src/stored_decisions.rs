@@ -1,7 +1,7 @@
 //! Keeps a single host enforcing the decisions that it has stored while its coordinator starts or is damaged.
 
 use crate::options::{Options, from_this_host};
-use netguard_cluster::unfit::Unfit;
+use netguard_cluster::{store::is_in_use, unfit::Unfit};
 use netguard_daemon::{drain::Drain, readiness::Readiness, remark, service_manager};
 use netguard_responder::{app as responder, config::ResponderConfig};
 use std::{
@@ -38,8 +38,12 @@ impl StoredDecisions {
 
     /// Restores the blocks after a reboot, before the coordinator reads its log.
     pub(crate) async fn restore(&self) {
-        // If the port is taken, the rules belong to a NetGuard that runs, and this start is going to fail.
-        if !self.has_run() || TcpListener::bind(self.agents).is_err() {
+        // If the log or the port is taken, the rules belong to a NetGuard that runs, and this start is going to fail.
+        let is_second = || {
+            is_in_use(&self.coordinator_dir.join("raft")).unwrap_or(false)
+                || TcpListener::bind(self.agents).is_err()
+        };
+        if !self.has_run() || is_second() {
             return;
         }
         // The responder tries again when it starts, and then reports what is wrong.

@@ -33,7 +33,7 @@ pub use convert::{convert, remove_old};
 pub(crate) use directory::Directory;
 pub use log::{Log, MAX_VALUE_BYTES};
 pub use log_db::Batch;
-pub(crate) use marker::is_in_use;
+pub use marker::is_in_use;
 pub use snapshots::{Snapshots, StoredSnapshot};
 pub(crate) use sync_times::SyncTimes;
 

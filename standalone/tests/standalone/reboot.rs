@@ -21,13 +21,24 @@ async fn stored_blocks_hold_although_the_coordinator_cannot_start() -> anyhow::R
             || namespace.run("nft", &["list ruleset"]).is_ok_and(|rules| rules.contains(BLOCKED));
         host.admin(&["block", BLOCKED])?;
         repeat_until(&host, is_blocked).await?;
+        let start = |options: &[&str]| {
+            let mut start = namespace.command(env!("CARGO_BIN_EXE_netguard"));
+            start
+                .args(["run", "--enforce"])
+                .args(options)
+                .arg("--config")
+                .arg(world.scratch().join("standalone.yaml"));
+            start.arg("--data-dir").arg(world.scratch().join("data")).output()
+        };
+        let second = start(&["--listen-agents", "127.0.0.1:17443", "--backend", "iptables"])?;
+        let sets = namespace.run("ipset", &["list"])?;
+        ensure!(!second.status.success() && !sets.contains(BLOCKED), "a second start has left rules: {sets}");
+
         host.netguard.terminate(STOP_TIMEOUT).await?;
         namespace.run("nft", &["flush ruleset"])?;
 
         let _port_of_peers = namespace.within(|| TcpListener::bind("127.0.0.1:7444"))??;
-        let mut start = namespace.command(env!("CARGO_BIN_EXE_netguard"));
-        start.args(["run", "--enforce", "--config"]).arg(host.scratch.join("standalone.yaml"));
-        let output = start.arg("--data-dir").arg(host.scratch.join("data")).output()?;
+        let output = start(&[])?;
         ensure!(
             !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("7444"),
             "{output:?}"

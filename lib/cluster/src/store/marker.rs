@@ -41,7 +41,9 @@ pub(super) fn create_marker(dir: &Path) -> io::Result<()> {
 }
 
 /// Returns whether a process has the log in `dir` open. Changes nothing there.
-pub(crate) fn is_in_use(dir: &Path) -> io::Result<bool> {
+///
+/// Errors: its files cannot be opened.
+pub fn is_in_use(dir: &Path) -> io::Result<bool> {
     let sled = files::path(dir, StoreKind::Sled).join("db");
     for file in [sled, files::path(dir, StoreKind::Redb)].iter().filter(|file| file.is_file()) {
         match flock(File::open(file)?, FlockOperation::NonBlockingLockExclusive) {
