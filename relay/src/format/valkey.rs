@@ -17,6 +17,8 @@ pub struct ValkeyCommand {
 struct KeyChange {
     /// The key without the prefix.
     name: String,
+    /// What a scoped block closes. The blocks of one address share its key.
+    ports: String,
     /// The value and its end in milliseconds. `None`: the decision has ended.
     value: Option<(Vec<u8>, String)>,
 }
@@ -34,16 +36,17 @@ impl KeyChange {
             other => other,
         };
         let name = format!("{state}:{target}");
-        let Some(until) = until else { return Ok(Some(Self { name, value: None })) };
+        let ports = fields.inner().ports.as_deref().unwrap_or_default().to_owned();
+        let Some(until) = until else { return Ok(Some(Self { name, ports, value: None })) };
         let mut value = Vec::with_capacity(event.json().len() + 128);
         Json.encode(event, &mut value)?;
-        Ok(Some(Self { name, value: Some((value, (until.as_micros() / 1_000).to_string())) }))
+        Ok(Some(Self { name, ports, value: Some((value, (until.as_micros() / 1_000).to_string())) }))
     }
 }
 
 impl Encode for ValkeyCommand {
     fn encode(&self, event: &RelayEvent, out: &mut Vec<u8>) -> Result<(), Unsendable> {
-        let Some(KeyChange { name, value }) = KeyChange::of(event)? else { return Ok(()) };
+        let Some(KeyChange { name, value, .. }) = KeyChange::of(event)? else { return Ok(()) };
         let key = format!("{}:{name}", self.prefix);
         match value {
             Some((value, until)) => {
@@ -55,7 +58,7 @@ impl Encode for ValkeyCommand {
     }
 }
 
-/// The same changes as calls of a script, which keeps a key for as long as any installation has a decision for it.
+/// The same changes as calls of a script, which keeps a key for as long as any installation has a decision for it, at any ports.
 #[derive(Debug, Clone)]
 pub(crate) struct SharedValkeyCommand {
     /// The beginning of each key.
@@ -66,11 +69,11 @@ impl SharedValkeyCommand {
     /// Returns a call that changes nothing, and fails if the server or the user cannot run the script.
     pub(crate) fn probe(&self) -> Vec<u8> {
         let mut out = Vec::new();
-        self.push(&mut out, "", KeyChange { name: "probe".to_owned(), value: None });
+        self.push(&mut out, "", KeyChange { name: "probe".to_owned(), ports: String::new(), value: None });
         out
     }
 
-    fn push(&self, out: &mut Vec<u8>, installation: &str, KeyChange { name, value }: KeyChange) {
+    fn push(&self, out: &mut Vec<u8>, installation: &str, KeyChange { name, ports, value }: KeyChange) {
         let (key, shared) = (format!("{}:{name}", self.prefix), format!("{}:shared:{name}", self.prefix));
         let (value, until) = value.unwrap_or_default();
         push_command(
@@ -81,7 +84,7 @@ impl SharedValkeyCommand {
                 b"2",
                 key.as_bytes(),
                 shared.as_bytes(),
-                installation.as_bytes(),
+                [installation, &ports].concat().as_bytes(),
                 &value,
                 until.as_bytes(),
             ],

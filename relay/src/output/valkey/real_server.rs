@@ -129,6 +129,34 @@ async fn a_key_stays_until_the_last_installation_ends_its_decision() {
 }
 
 #[tokio::test]
+async fn a_key_stays_until_the_last_block_of_its_address_ends() {
+    if !has_programs(&["redis-server", "redis-cli"]) {
+        return;
+    }
+    let redis = Redis::start();
+    let config = redis.config();
+    let (mut sink, [installation, _]) = (config.connect().unwrap(), INSTALLATIONS);
+    for (event_type, ports, year, shown) in [
+        ("decision", Some("web"), 2102, Some("2102")),
+        ("decision", None, 2100, Some("2102")),
+        ("decision", Some("ssh"), 2101, Some("2102")),
+        ("unblock", Some("web"), 2102, Some("2101")),
+        ("unblock", None, 2100, Some("2101")),
+        ("unblock", Some("ssh"), 2101, None),
+    ] {
+        let expires_at = format!("{year}-01-01T12:10:00.000000+0000");
+        let block =
+            json!({ "verb": "block", "target": "192.0.2.7", "ports": ports, "expires_at": expires_at });
+        let event = Arc::new(samples::event(event_type, &block).of_installation(&installation.into()));
+        assert_eq!(send(sink.as_mut(), config.format().as_ref(), &[event]).await, [Outcome::Delivered]);
+        let value = redis.run(&["GET", "netguard:blocked:192.0.2.7"]);
+        let end = value.split_once(r#""expires_at":""#).map(|(_, end)| &end[..4]);
+        assert_eq!(end, shown, "{event_type} {ports:?}");
+    }
+    assert_eq!(redis.run(&["DBSIZE"]), "0");
+}
+
+#[tokio::test]
 async fn a_check_needs_the_right_to_write_and_leaves_no_key() {
     if !has_programs(&["redis-server", "redis-cli"]) {
         return;
