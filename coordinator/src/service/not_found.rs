@@ -16,13 +16,19 @@ pub(super) fn name_covering_decision(error: ServiceError, ledger: &Ledger, sourc
     }
 }
 
-/// Names a wider decision that is in force against this source, and how to lift it.
+/// Names another decision that is in force against this source, and how to lift it.
 pub(super) fn describe_covering_decision(ledger: &Ledger, source: Prefix) -> Option<String> {
     let Decision { verb, target, .. } = [Verb::Block, Verb::Throttle]
         .into_iter()
         .flat_map(|verb| ledger.decisions_covering(source.address(), verb))
         .find(|decision| !decision.is_simulated())?;
     let network = target.source()?;
+    if network == source {
+        let state = participle(*verb);
+        return Some(format!(
+            "{source} is still {state} for another reason: `netguard unblock {source}` ends that"
+        ));
+    }
     Some(format!(
         "{source} is {} with {target}: `netguard allowlist add {source}` frees only this address, and \
          `netguard unblock {network}` the whole network",
