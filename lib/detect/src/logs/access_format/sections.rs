@@ -96,6 +96,15 @@ fn add(fields: &mut Vec<Named>, next: Named) -> Result<(), FormatError> {
     Ok(())
 }
 
+/// Most fixed texts are empty. Their pointers lead to no memory, for which glibc's `memcmp` takes very long with AVX-512.
+fn without_prefix<'a>(text: &'a [u8], prefix: &[u8]) -> Option<&'a [u8]> {
+    if prefix.is_empty() { Some(text) } else { text.strip_prefix(prefix) }
+}
+
+fn without_suffix<'a>(text: &'a [u8], suffix: &[u8]) -> Option<&'a [u8]> {
+    if suffix.is_empty() { Some(text) } else { text.strip_suffix(suffix) }
+}
+
 impl Section {
     /// Creates a section. `end` is the text after the last field.
     fn new(mut fields: Vec<Named>, end: &str) -> Result<Self, FormatError> {
@@ -128,7 +137,7 @@ impl Section {
     /// been called for some fields.
     pub(super) fn read<'a>(&self, mut text: &'a [u8], found: &mut impl FnMut(Field, &'a [u8])) -> bool {
         for piece in &self.left {
-            let Some(rest) = text.strip_prefix(&*piece.text) else { return false };
+            let Some(rest) = without_prefix(text, &piece.text) else { return false };
             let length = match piece.extent {
                 Extent::Fixed(length) => length,
                 Extent::Until(byte, 0) => memchr(byte, rest).unwrap_or(rest.len()),
@@ -143,10 +152,10 @@ impl Section {
             found(piece.field, value);
             text = after;
         }
-        let Some(mut text) = text.strip_prefix(&*self.middle) else { return false };
+        let Some(mut text) = without_prefix(text, &self.middle) else { return false };
         let Some((field, after)) = &self.free else { return text.is_empty() };
         for piece in &self.right {
-            let Some(rest) = text.strip_suffix(&*piece.text) else { return false };
+            let Some(rest) = without_suffix(text, &piece.text) else { return false };
             let start = match piece.extent {
                 Extent::Fixed(length) => rest.len().checked_sub(length),
                 Extent::Until(byte, blanks) => {
@@ -166,7 +175,7 @@ impl Section {
             found(piece.field, value);
             text = before;
         }
-        let Some(value) = text.strip_suffix(&**after) else { return false };
+        let Some(value) = without_suffix(text, after) else { return false };
         found(*field, value);
         true
     }
