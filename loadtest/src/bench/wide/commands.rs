@@ -33,7 +33,7 @@ const CHANGES: &[(&str, Job)] = &[
     ("netguard backup backup", Linear),
 ];
 
-/// Of three runs of each, the fastest counts.
+/// Of three runs of each, the fastest counts. `grep` searches the same events as `events` does.
 const QUERIES: &[(&str, Job)] = &[
     ("netguard status", Constant),
     ("netguard services", Constant),
@@ -65,6 +65,7 @@ const QUERIES: &[(&str, Job)] = &[
     ("netguard outputs", Constant),
     ("netguard events", Constant),
     ("netguard events 45.1.2.3", Linear),
+    ("grep -cF 45.1.2.3 events.json", Linear),
     ("netguard events nothing", Linear),
     ("netguard events --type breaker", Linear),
     ("netguard audit", Constant),
@@ -96,7 +97,6 @@ pub(super) async fn of_a_running_host(
     for (line, job) in QUERIES.iter().flat_map(|query| [query; 3]) {
         time(host, line, *job, timings).await;
     }
-    time(host, "grep -cF 45.1.2.3 events.json", Linear, timings).await;
     for log in web_logs {
         time(host, &format!("netguard replay {log}"), Linear, timings).await;
         if tools::find("goaccess").is_some() {

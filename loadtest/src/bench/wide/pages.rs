@@ -12,11 +12,14 @@ const CONSOLE: &str = "http://127.0.0.1:7445";
 const PRINTED: &str = "%{http_code} %{time_total} %{url_effective}";
 const BLOCKED: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 9);
 /// The pages that count or search the past or all decisions. The others show a part of fixed length.
-const LINEAR: [&str; 10] = [
+const LINEAR: [&str; 13] = [
     "overview-24h",
     "overview-7d",
     "top",
     "search",
+    "explain",
+    "explain-unknown",
+    "decisions",
     "decisions-past",
     "decisions-none",
     "allowlist",
