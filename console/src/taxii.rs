@@ -49,7 +49,7 @@ static COLLECTIONS: [Collection; 2] = [
     Collection {
         id: "1d7c4e0a-6b52-4f38-a9d1-0c83e5f7b264",
         alias: "decisions",
-        description: "An indicator for each block. It is revoked if the block is lifted.",
+        description: "An indicator for each block. It is revoked if the block is removed.",
         kind: "indicator",
         object: SharedBlock::indicator,
     },

@@ -12,6 +12,7 @@ use crate::{
     output::{Output, View},
 };
 use netguard_client::progress::Progress;
+use netguard_core::plural::counted;
 use netguard_proto::{
     json::{AllowResult, RefusedEntry},
     v1::{AllowlistEntry, ImportAllowlistRequest},
@@ -45,7 +46,9 @@ impl View for AllowResult {
     fn text(&self, _: u64) -> String {
         let Self { read, added, unchanged, refused, lifted, .. } = self;
         let counts = format!(
-            "{read} entries read: {added} added, {unchanged} already on the allowlist, {refused} refused; {lifted} decisions lifted"
+            "{} read: {added} added, {unchanged} already on the allowlist, {refused} refused; {} removed",
+            counted(*read, "entry"),
+            counted(*lifted, "decision")
         );
         counts + &describe_reading(self.reading.as_ref()) + &refusals_table(&self.refusals, *refused)
     }

@@ -11,6 +11,7 @@ use crate::{
     output::{Output, View, table},
 };
 use netguard_client::progress::Progress;
+use netguard_core::plural::counted;
 use netguard_proto::{
     json::Pauses,
     v1::{self, preview_request::Change},
@@ -146,7 +147,7 @@ fn whole_blocks(bytes: &[u8]) -> usize {
 impl View for Saved {
     fn text(&self, _: u64) -> String {
         let (file, size) = (escape::one_line(&self.file), format_bytes(self.bytes));
-        let mut text = vec![format!("Wrote {} packets ({size}) to {file}.", self.packets)];
+        let mut text = vec![format!("Wrote {} ({size}) to {file}.", counted(self.packets, "packet"))];
         if self.full {
             text.push("The size ended it early: narrow --filter, or raise --max-size.".to_owned());
         } else if self.packets == 0 {

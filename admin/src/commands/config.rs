@@ -173,7 +173,7 @@ async fn preview(step: &mut Step, earlier: &[Step], cluster: &mut Cluster) -> Re
     } else if step.section == "labels" {
         step.details.extend(found.notes);
     }
-    for (verb, decisions) in [("made", found.made), ("lifted", found.ended)] {
+    for (verb, decisions) in [("made", found.made), ("removed", found.ended)] {
         step.details
             .extend(decisions.filter(|it| it.count > 0).map(|it| format!("decisions {verb}: {}", it.count)));
     }

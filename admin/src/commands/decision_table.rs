@@ -58,7 +58,7 @@ pub(super) fn decisions_table(columns: &mut Columns, decisions: &[Decision], now
 pub(super) fn past_table(columns: &mut Columns, decisions: &[Decision], now: u64) -> String {
     let rows = decisions.iter().map(|decision| {
         let end = match (decision.lifted_at_us, decision.expires_at_us) {
-            (1.., _) => ",lifted",
+            (1.., _) => ",unblocked",
             (0, end) if end <= now => ",ended",
             _ => "",
         };
@@ -92,7 +92,7 @@ impl View for WriteResult {
             return outcome;
         }
         let rows = self.decisions.iter().map(|decision| {
-            let state = if self.lifted { "lifted" } else { state(decision) };
+            let state = if self.lifted { "unblocked" } else { state(decision) };
             row(decision, state, now)
         });
         format!("{outcome}\n{}", table(DECISION_COLUMNS, rows))

@@ -9,6 +9,7 @@ use crate::{
     output::{Output, View, pairs, table},
 };
 use netguard_client::trace_url::TraceUrl;
+use netguard_core::plural::counted;
 use netguard_proto::{
     json::{Decision, ExplainedDecision, Explanation, Technique},
     v1::ExplainRequest,
@@ -76,7 +77,7 @@ fn facts(explained: &ExplainedDecision, now: u64) -> String {
             "stopped",
             match decision.packets {
                 0 => String::new(),
-                packets => format!("{packets} packets, {} bytes", decision.bytes),
+                packets => format!("{}, {} bytes", counted(packets, "packet"), decision.bytes),
             },
         ),
         ("revision", decision.revision.to_string()),

@@ -6,7 +6,7 @@ use crate::{
     moment::time_left,
     output::{View, pairs},
 };
-use netguard_core::{identity::with_short_names, net::Prefix};
+use netguard_core::{identity::with_short_names, net::Prefix, plural::counted};
 use netguard_proto::json::{ExplainedDecision, Explanation};
 use serde::Serialize;
 
@@ -90,7 +90,11 @@ fn facts(explained: &ExplainedDecision) -> Vec<Line> {
         ("firewalls", hosts(explained)),
         (
             "stopped",
-            if packets > 0 { format!("{packets} packets, {} bytes", decision.bytes) } else { String::new() },
+            if packets > 0 {
+                format!("{}, {} bytes", counted(packets, "packet"), decision.bytes)
+            } else {
+                String::new()
+            },
         ),
         ("trace page", explained.trace_url.clone().unwrap_or_default()),
     ]
@@ -221,7 +225,7 @@ mod tests {
 
     #[test]
     fn people_are_named_without_their_cluster_and_role() {
-        let text = Brief(explanation(&["spiffe://prod/admin:owner/alice lifted it"], &[])).text(0);
-        assert!(text.contains(" alice lifted it"), "{text}");
+        let text = Brief(explanation(&["spiffe://prod/admin:owner/alice unblocked it"], &[])).text(0);
+        assert!(text.contains(" alice unblocked it"), "{text}");
     }
 }

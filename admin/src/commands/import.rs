@@ -9,7 +9,7 @@ use crate::{
     output::{Output, View, table},
 };
 use netguard_client::progress::Progress;
-use netguard_core::decision::Ports;
+use netguard_core::{decision::Ports, plural::counted};
 use netguard_proto::{
     json::{ImportResult, RefusedEntry},
     v1::{ImportEntry, ImportRequest, Verb},
@@ -97,8 +97,12 @@ fn describe(imported: &ImportResult, note: &str) -> String {
         return "the list has no entries, so nothing was changed".to_owned();
     }
     let counts = format!(
-        "{} entries read: {} new, {} extended, {} already in force, {} refused{note}",
-        imported.read, imported.made, imported.prolonged, imported.unchanged, imported.refused
+        "{} read: {} new, {} extended, {} already in force, {} refused{note}",
+        counted(imported.read, "entry"),
+        imported.made,
+        imported.prolonged,
+        imported.unchanged,
+        imported.refused
     );
     let rollout = |id| {
         format!("\nrollout {id} enforces them on a few hosts first: `netguard rollouts wait {id}` follows it")
@@ -143,9 +147,9 @@ pub(super) async fn import(
     if options.strict {
         let preview = import_all(&list, &options, true, cluster).await?;
         if preview.refused > 0 {
-            let lines = preview.refused;
+            let lines = counted(preview.refused, "line");
             output.show(&RefusedList(preview))?;
-            let why = format!("nothing was changed (--strict): {lines} lines would be refused, see above");
+            let why = format!("nothing was changed (--strict): {lines} would be refused, see above");
             return Err(Failure::Refused(why));
         }
     }
@@ -158,7 +162,7 @@ pub(super) async fn import(
     output.show(&imported)?;
     if imported.without_room > 0 {
         return Err(Failure::Refused(format!(
-            "the list {} cut: there is no room for {} of its entries; import a shorter list, or remove other decisions \
+            "the list {} cut: {} of its entries exceed the capacity; import a shorter list, or remove other decisions \
              with `netguard unblock`",
             if imported.dry_run { "would be" } else { "was" },
             imported.without_room

@@ -14,6 +14,7 @@ use crate::{
     moment::format_utc,
     output::{Format, Output, View, table},
 };
+use netguard_core::plural::counted;
 use netguard_proto::{
     json::{AffectedPeers, Preview, PreviewedDecisions},
     v1::{PreviewRequest, preview_request::Change},
@@ -119,8 +120,7 @@ impl View for Preview {
                 [] => String::new(),
                 canaries => format!(", first {}", escape::one_line(&canaries.join(", "))),
             };
-            let noun = if self.hosts == 1 { "host" } else { "hosts" };
-            parts.push(format!("Enforced by {} {noun}{first}", self.hosts));
+            parts.push(format!("Enforced by {}{first}", counted(self.hosts, "host")));
         }
         parts.extend(
             self.affected.iter().flat_map(|it| [describe_peers(it), AffectedPeers::DELAY.to_owned()]),
@@ -135,11 +135,10 @@ impl View for Preview {
 fn decisions(fate: &str, list: &PreviewedDecisions, now: u64) -> Option<String> {
     let listed = list.decisions.len() as u64;
     let only = if list.count > listed { format!(", of which these are {listed}") } else { String::new() };
-    let noun = if list.count == 1 { "decision" } else { "decisions" };
     (list.count > 0).then(|| {
         format!(
-            "{} {noun} {fate}{only}:\n{}",
-            list.count,
+            "{} {fate}{only}:\n{}",
+            counted(list.count, "decision"),
             decisions_table(&mut Columns::default(), &list.decisions, now)
         )
     })

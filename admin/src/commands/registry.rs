@@ -7,6 +7,7 @@ use crate::{
     moment::ago,
     output::{Output, View, table},
 };
+use netguard_core::plural::counted;
 use netguard_proto::{
     json::{PruneResult, WriteResult},
     v1::{AcceptNetworksRequest, PruneAgentsRequest},
@@ -20,9 +21,12 @@ impl View for PruneResult {
         let summary = match (self.count, self.dry_run) {
             (0, _) => return "no agent has been gone for long enough to be removed".to_owned(),
             (count, true) => {
-                format!("{count} agents would be removed from the registry (dry run: nothing was changed)")
+                format!(
+                    "{} would be removed from the registry (dry run: nothing was changed)",
+                    counted(count, "agent")
+                )
             }
-            (count, false) => format!("{count} agents were removed from the registry"),
+            (count, false) => format!("{} removed from the registry", counted(count, "agent")),
         };
         let rows = self.agents.iter().map(|gone| {
             let state = if gone.revoked { "revoked" } else { "gone" };

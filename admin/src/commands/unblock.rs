@@ -3,6 +3,7 @@
 use super::decisions;
 use crate::{Failure, args::DecisionFilter, cluster::Cluster, moment, output::Output};
 use netguard_client::progress::Progress;
+use netguard_core::plural::counted;
 use netguard_proto::{
     json::{Decision, WriteResult},
     v1::{ListDecisionsRequest, UnblockRequest, WriteResponse},
@@ -63,18 +64,20 @@ pub(super) async fn lift_selected(
             1 => "this decision".to_owned(),
             count => format!("these {count} decisions"),
         };
-        return Err(Failure::usage(format!("nothing was lifted yet: add --yes to lift {which}")));
+        return Err(Failure::usage(format!("nothing was unblocked yet: add --yes to remove {which}")));
     }
     let mut lifted = Lifted { count: 0, result: WriteResult::lifting(WriteResponse::default()) };
     lifted.lift_all(&ids, &reason, cluster).await.inspect_err(|_| {
         output.remark(&format!(
-            "{} of {} decisions were lifted; run the command again for the rest",
+            "{} of {} decisions were removed; run the command again for the rest",
             lifted.count,
             ids.len()
         ));
     })?;
-    let noun = if lifted.count == 1 { "decision" } else { "decisions" };
-    output.show(&WriteResult { outcome: format!("{} {noun} lifted", lifted.count), ..lifted.result })
+    output.show(&WriteResult {
+        outcome: format!("{} removed", counted(lifted.count, "decision")),
+        ..lifted.result
+    })
 }
 
 /// What was lifted so far.

@@ -117,7 +117,7 @@ async fn lifted_decisions_are_not_shown_as_enforced() {
     let fake = FakeCoordinator::start().await;
     let (code, text, _) = run(&[&fake.address], &["unblock", "203.0.113.7"]).await;
     assert_eq!(code, 0);
-    assert!(text.contains("lifted") && !text.contains("enforced"), "{text}");
+    assert!(text.contains("unblocked") && !text.contains("enforced"), "{text}");
 }
 
 #[tokio::test]
@@ -125,12 +125,12 @@ async fn selected_decisions_are_shown_first_and_lifted_together_with_yes() {
     let fake = FakeCoordinator::start().await;
     let (code, text, err) = run(&[&fake.address], &["unblock", "--origin", "admin"]).await;
     assert_eq!((code, text.lines().count(), fake.unblocks().len()), (2, 2_501, 0));
-    assert_eq!(err, "nothing was lifted yet: add --yes to lift these 2500 decisions\n");
+    assert_eq!(err, "nothing was unblocked yet: add --yes to remove these 2500 decisions\n");
     let (code, text, _) =
         run(&[&fake.address], &["unblock", "--origin", "admin", "--yes", "--reason", "mistake"]).await;
     assert_eq!(
         (code, text.lines().next()),
-        (0, Some("2000 decisions lifted")),
+        (0, Some("2000 decisions removed")),
         "one batch had already ended"
     );
     let requests = fake.unblocks();
@@ -151,7 +151,7 @@ async fn decisions_of_the_last_hour_are_selected_by_the_clock_of_the_cluster() {
     // The decisions were made at this time, years ago by the clock of this host.
     fake.answer_in_past();
     let (code, text, err) = select().await;
-    assert_eq!(err, "nothing was lifted yet: add --yes to lift these 2500 decisions\n");
+    assert_eq!(err, "nothing was unblocked yet: add --yes to remove these 2500 decisions\n");
     assert!(code == 2 && !text.contains("expired"), "{}", text.lines().take(3).collect::<String>());
 }
 
@@ -159,7 +159,7 @@ async fn decisions_of_the_last_hour_are_selected_by_the_clock_of_the_cluster() {
 async fn a_dry_run_lists_the_agents_that_would_be_removed() {
     let fake = FakeCoordinator::start().await;
     let (_, text, _) = run(&[&fake.address], &["agents", "prune", "--dry-run"]).await;
-    assert!(text.starts_with("1 agents would be removed") && text.contains("web-9"), "{text}");
+    assert!(text.starts_with("1 agent would be removed") && text.contains("web-9"), "{text}");
     assert_eq!(
         run(&[&fake.address], &["agents", "prune"]).await.1.trim(),
         "no agent has been gone for long enough to be removed"

@@ -66,7 +66,7 @@ async fn past_decisions_are_listed_from_all_pages_of_one_period() {
     });
     let (code, text, err) = run(&[&fake.address], &["blocklist", "--since", "2023-11-14"]).await;
     assert_eq!((code, text.lines().count()), (0, 3), "{text}{err}");
-    for part in ["2023-11-14T22:13:20Z", "simulated,ended", "lifted", "NL"] {
+    for part in ["2023-11-14T22:13:20Z", "simulated,ended", "unblocked", "NL"] {
         assert!(text.contains(part), "{part} missing in:\n{text}");
     }
     assert_eq!(fake.server.requests::<ListDecisionsRequest>("ListDecisions").pop().unwrap().period, period);

@@ -95,7 +95,7 @@ pub(super) const SILENCE: Action = Action {
 pub(super) const UNSILENCE: Action = Action {
     place: Place::Alerts,
     fields: no_fields,
-    title: |_, _| html! { "Notify people again" },
+    title: |_, _| html! { "Notify users again" },
     request: |input| Ok(Request::EndSilence(EndSilenceRequest { id: input.change.number()? })),
     preview: |trial| Box::pin(unsilence(trial)),
 };
@@ -123,7 +123,7 @@ async fn unsilence(Trial { visitor, change, .. }: Trial<'_>) -> Result<Words, Pr
     let silence = silence.filter(|silence| !silence.reason.is_empty());
     let reason = silence.map(|silence| html! { " It was silenced because: " (text(&silence.reason)) });
     Ok(Words {
-        effects: vec![html! { "People are notified again." (reason.unwrap_or_default()) }],
+        effects: vec![html! { "Users are notified again." (reason.unwrap_or_default()) }],
         ..Words::default()
     })
 }

@@ -54,6 +54,6 @@ async fn promote(trial: Trial<'_>) -> Result<Words, Problem> {
 async fn revert(trial: Trial<'_>) -> Result<Words, Problem> {
     let Rollout { summary, decisions, canaries, .. } = rollout(trial).await?;
     let (decisions, canaries) = (counted(decisions, "decision"), counted(canaries.len(), "canary host"));
-    let effect = html! { (decisions) " lifted, also on " (canaries) "." };
+    let effect = html! { (decisions) " removed, also on " (canaries) "." };
     Ok(Words { name: summary, effects: vec![effect], ..Words::default() })
 }

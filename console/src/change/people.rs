@@ -18,7 +18,7 @@ use netguard_proto::{
 const ROLES: [(&str, &str); 3] = [
     ("admin:viewer", "viewer: sees everything"),
     ("admin:operator", "operator: also blocks and allows"),
-    ("admin:owner", "owner: also changes the policy and people"),
+    ("admin:owner", "owner: also changes the policy and users"),
 ];
 
 pub(super) const ADD: Action = Action {

@@ -32,7 +32,7 @@ pub(super) async fn status(context: Context, _: NoFields) -> Result<Status, Fail
 pub(super) struct HostList {
     /// A part of the name, the address or the version.
     search: String,
-    /// `attention`, `reporting`, `silent`, `ignored`, `impaired`, `not_effective`, `behind`, `gone`, `unprotected`, `unrenewed` or `revoked`.
+    /// `attention`, `reporting`, `compromised`, `silent`, `ignored`, `impaired`, `not_effective`, `behind`, `gone`, `unprotected`, `unrenewed` or `revoked`.
     state: String,
     /// The beginning of the name of a problem, such as `clock.off`, or of content that the host cannot use.
     problem: String,

@@ -81,7 +81,7 @@ pub(crate) fn decision_end(decision: &Decision, now: Moment) -> Html {
     let is_lifted = decision.lifted_at_us > 0;
     html! {
         span.ended[has_ended(decision, now)] {
-            @if is_lifted { "lifted" } @else { (now.until(decision.expires_at_us)) }
+            @if is_lifted { "unblocked" } @else { (now.until(decision.expires_at_us)) }
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Numbers as pages show them.
 
+use netguard_core::plural;
+
 /// Formats a number with thousands separators, such as "17,666".
 pub(crate) fn count(number: u64) -> String {
     let digits = number.to_string();
@@ -16,13 +18,7 @@ pub(crate) fn count(number: u64) -> String {
 /// Returns a number with its noun, such as "1 decision" or "1,200 decisions".
 pub(crate) fn counted(number: impl TryInto<u64>, noun: &str) -> String {
     let number = number.try_into().unwrap_or(u64::MAX);
-    let (noun, plural) = match noun.strip_suffix("ry") {
-        _ if number == 1 => (noun, ""),
-        Some(stem) => (stem, "ries"),
-        None if noun.ends_with('s') => (noun, "es"),
-        None => (noun, "s"),
-    };
-    format!("{} {noun}{plural}", count(number))
+    format!("{} {}", count(number), plural::noun(number, noun))
 }
 
 #[cfg(test)]

@@ -86,7 +86,7 @@ pub(super) async fn lift_ended(consensus: Consensus, mut cluster_map: watch::Rec
         for command in commands {
             let (id, actor) = (RequestId(rand::random()), Actor::Leader(consensus.node_id()));
             if let Err(error) = consensus.propose(id, actor, TraceParent::default(), command).await {
-                tracing::info!(%error, "the blocks of ended pods are lifted later");
+                tracing::info!(%error, "the blocks of ended pods are removed later");
             }
         }
         sleep(pause).await;

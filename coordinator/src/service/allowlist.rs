@@ -12,6 +12,7 @@ use crate::caller::Caller;
 use netguard_core::{
     decision::{Decision, Verb},
     net::{Prefix, PublishedList, dns_name},
+    plural::counted,
     policy::Policy,
     rules::RuleSet,
 };
@@ -119,10 +120,7 @@ impl Service {
         let outcome = match allowed.lifted {
             _ if !allowed.unchanged.is_empty() => format!("{prefix} was already allowed"),
             0 => format!("{prefix} is allowed"),
-            lifted => {
-                let lifted = usize::try_from(lifted).unwrap_or(usize::MAX);
-                format!("{prefix} is allowed; {} lifted", text::format_count(lifted, "decision"))
-            }
+            lifted => format!("{prefix} is allowed; {} removed", counted(lifted, "decision")),
         };
         Ok(Written::without_decisions(applied.revision, applied.log_index, outcome))
     }

@@ -84,7 +84,7 @@ async fn parse_all(
             Some(name) if queries.len() < MAX_NAMES => {
                 queries.push(async move { (place, allowed_names::prepare(name, entry).await) });
             }
-            Some(_) => refuse(place, &format!("the allowlist has room for {MAX_NAMES} DNS names")),
+            Some(_) => refuse(place, &format!("the allowlist holds at most {MAX_NAMES} DNS names")),
             None => readable
                 .extend(parse_entry(entry).map(|it| (place, it)).map_err(|error| refuse(place, &error))),
         }

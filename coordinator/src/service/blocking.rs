@@ -10,6 +10,7 @@ use crate::caller::Caller;
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Ports, Target, Verb},
     net::Prefix,
+    plural::counted,
 };
 use netguard_ledger::{Command, Ledger, MAX_UNBLOCK, Outcome};
 use netguard_proto::{convert, v1};
@@ -65,7 +66,7 @@ impl Service {
             .commit_and_describe(command, |outcome| match outcome {
                 Outcome::Decisions(decisions) => match decisions.as_slice() {
                     [decision] => describe_block(&self.ledger(), decision, id, ttl_seconds),
-                    decisions => text::format_count(decisions.len(), "decision"),
+                    decisions => counted(decisions.len(), "decision"),
                 },
                 _ => format!("{verb} {prefix} was already in force"),
             })
@@ -187,7 +188,7 @@ impl Service {
             more => format!(" and {more} more"),
         };
         Some(format!(
-            "not lifted yet on {first}{others}: a host whose responder is not connected keeps the block until it connects or the block ends"
+            "not unblocked yet on {first}{others}: a host whose responder is not connected keeps the block until it connects or the block ends"
         ))
     }
 }

@@ -406,14 +406,14 @@ fn describe_detection(detection: &Detection) -> String {
 fn describe_ended_decision(ended: &EndedDecision) -> String {
     let why = match &ended.why {
         EndReason::Expired => "it expired".to_owned(),
-        EndReason::Unblocked { by, reason } if reason.is_empty() => format!("{by} lifted it"),
-        EndReason::Unblocked { by, reason } => format!("{by} lifted it: {reason}"),
+        EndReason::Unblocked { by, reason } if reason.is_empty() => format!("{by} unblocked it"),
+        EndReason::Unblocked { by, reason } => format!("{by} unblocked it: {reason}"),
         EndReason::Allowlisted { prefix } => format!("{prefix} was put on the allowlist"),
         EndReason::NeverBlock { owner } => format!("its target is on the never-block list of {owner}"),
         EndReason::Reverted { rollout, why } => format!("rollout {rollout} was reverted: {why}"),
         EndReason::Replaced { by } => format!("decision {by} replaced it"),
         EndReason::Evicted => {
-            "the list of decisions was full, and a more important one needed the room".to_owned()
+            "the list of decisions was full, and a more important one took its place".to_owned()
         }
     };
     format!("decision {} ended at {}: {why}", ended.decision.id, text::format_time(ended.ended_at))

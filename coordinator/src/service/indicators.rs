@@ -143,7 +143,7 @@ fn left_out(feed: &Feed, blocked: u64, strength: Strength) -> impl Iterator<Item
             },
             kept_out,
         ),
-        ("lifted since", made.saturating_sub(blocked.div_ceil(directions))),
+        ("unblocked since", made.saturating_sub(blocked.div_ceil(directions))),
     ];
     all.into_iter()
         .filter(|(_, count)| *count > 0 && feed.is_blocking())

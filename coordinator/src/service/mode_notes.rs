@@ -1,9 +1,9 @@
 //! Says what the mode of a policy does not affect: kinds that only report, and decisions that exist already.
 
-use super::text::format_count;
 use netguard_core::{
     decision::{Decision, Origin},
     kind::Kind,
+    plural::counted,
     policy::{KINDS, Mode, Policy},
     rules::RuleSet,
 };
@@ -81,14 +81,14 @@ pub(super) fn of_change(ledger: &Ledger, policy: &Policy, rules: &RuleSet) -> Ve
         notes.push(format!(
             "{} will stay simulated: new evidence is judged by the new mode; `netguard blocklist` shows them, and \
              `netguard block ADDRESS` stops a source now",
-            format_count(simulated, "earlier decision")
+            counted(simulated, "earlier decision")
         ));
     }
     if in_force > 0 {
         notes.push(format!(
             "{} will stay in force for the time that is left: `netguard blocklist` shows \
              them, and `netguard unblock ADDRESS` removes one now",
-            format_count(in_force, "automatic decision")
+            counted(in_force, "automatic decision")
         ));
     }
     notes

@@ -44,12 +44,12 @@ pub(super) fn name_ended_decision(error: ServiceError, ledger: &Ledger, id: Deci
     let Decision { target, .. } = ended.decision;
     let why = match &ended.why {
         EndReason::Expired => "it expired",
-        EndReason::Unblocked { .. } => "somebody lifted it",
+        EndReason::Unblocked { .. } => "somebody unblocked it",
         EndReason::Allowlisted { .. } => "its target was put on the allowlist",
         EndReason::NeverBlock { .. } => "its target must never be blocked",
         EndReason::Replaced { .. } => "another decision replaced it",
         EndReason::Reverted { .. } => "its rollout was reverted",
-        EndReason::Evicted => "a more important decision needed its room",
+        EndReason::Evicted => "a more important decision took its place in the full list",
     };
     let current = ledger.decisions().find(|decision| decision.target == target && !decision.is_simulated());
     let current_note = current.map_or_else(String::new, |current| {

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::past::PastIntel;
 use netguard_cluster::wall_clock::now;
-use netguard_core::{kind::Kind, location::Location, time::Timestamp};
+use netguard_core::{kind::Kind, location::Location, plural::counted, time::Timestamp};
 use netguard_proto::v1;
 use netguard_report::{ImportedList, Index, Omission, Selection};
 use std::{io, ops::Range, sync::Arc};
@@ -97,7 +97,7 @@ impl PastView<'_> {
                     notes.push(format!("the history begins at {}: earlier events are not stored", time(at)));
                 }
                 Omission::NoRoomBefore(at) => notes.push(format!(
-                    "events before {} are not counted, because the coordinator has no room for them on a disk: make space, and restart it",
+                    "events before {} are not counted, because the coordinator has no disk space for them: free some, and restart it",
                     time(at)
                 )),
                 Omission::Gap(gap) => gaps.push(gap),
@@ -119,7 +119,7 @@ impl PastView<'_> {
             )
         }));
         if earlier > 0 {
-            notes.push(format!("the period has {} before these", text::format_count(earlier, "more gap")));
+            notes.push(format!("the period has {} before these", counted(earlier, "more gap")));
         }
         notes
     }

@@ -3,7 +3,7 @@
 use super::{
     Service, decoy_sessions,
     error::ServiceError,
-    text::{escape_input, format_count},
+    text::escape_input,
     writer::{ChangeContext, Written},
 };
 use crate::{caller::Caller, past::PastIntel};
@@ -11,6 +11,7 @@ use netguard_cluster::wall_clock::now;
 use netguard_core::{
     alert::{AlertId, Verdict},
     kind::Kind,
+    plural::counted,
     policy::KINDS,
     rules::is_technique,
     time::Timestamp,
@@ -62,7 +63,7 @@ impl Service {
         request: v1::ImportQualityRequest,
     ) -> Result<Written, ServiceError> {
         let v1::ImportQualityRequest { figures } = request;
-        let outcome = format!("today's result of the lab now has {}", format_count(figures.len(), "figure"));
+        let outcome = format!("today's result of the lab now has {}", counted(figures.len(), "figure"));
         let figures = figures.into_iter().map(to_figure).collect::<Result<_, _>>()?;
         let command = Command::Quality(QualityCommand::Import { figures });
         self.writer("quality.import", by).commit_and_describe(command, |_| outcome).await

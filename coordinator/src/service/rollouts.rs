@@ -6,7 +6,10 @@ use super::{
     writer::{ChangeContext, Writer, Written},
 };
 use crate::caller::Caller;
-use netguard_core::rollout::{Rollout, RolloutId};
+use netguard_core::{
+    plural::counted,
+    rollout::{Rollout, RolloutId},
+};
 use netguard_ledger::{Command, Outcome};
 use netguard_proto::{convert, v1};
 
@@ -71,10 +74,9 @@ pub(super) fn reason_with_author(writer: &Writer, reason: String) -> Result<Stri
 fn describe_outcome(id: RolloutId, outcome: &Outcome) -> String {
     match outcome {
         Outcome::Rollout(rollout) => format!(
-            "rollout {id} has ended ({}): {} {}",
+            "rollout {id} has ended ({}): {}",
             rollout.state.name(),
-            rollout.decisions,
-            if rollout.decisions == 1 { "decision" } else { "decisions" }
+            counted(rollout.decisions, "decision")
         ),
         _ => format!("rollout {id} had already ended"),
     }

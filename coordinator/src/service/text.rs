@@ -4,6 +4,7 @@ use super::error::ServiceError;
 use netguard_core::{
     identity::{Role, is_name},
     net::{Prefix, Protocol, parse_address},
+    plural::counted,
     subject::{Service, Subject},
     time::{self as core_time, Timestamp},
 };
@@ -72,11 +73,6 @@ pub(crate) fn format_duration(length: Duration) -> String {
     core_time::format_duration(length.as_secs())
 }
 
-/// Formats a number with its noun: `1 decision`, `2 decisions`.
-pub(crate) fn format_count(number: usize, one: &str) -> String {
-    if number == 1 { format!("1 {one}") } else { format!("{number} {one}s") }
-}
-
 /// Returns how many decisions a command lifted, or `None` if it lifted none.
 pub(crate) fn describe_lifted(outcome: &Outcome) -> Option<String> {
     let (count, limit) = match outcome {
@@ -86,7 +82,7 @@ pub(crate) fn describe_lifted(outcome: &Outcome) -> Option<String> {
     };
     // A cluster that still runs version 3 does not count those beyond the limit.
     let at_least = if count >= limit { "at least " } else { "" };
-    (count > 0).then(|| format!("{at_least}{} lifted", format_count(count, "decision")))
+    (count > 0).then(|| format!("{at_least}{} removed", counted(count, "decision")))
 }
 
 /// Returns a text, unless it is empty.
@@ -114,8 +110,8 @@ mod tests {
     #[test]
     fn all_lifted_decisions_are_counted_however_few_are_listed() {
         let lifted = |count| describe_lifted(&Outcome::Lifted { count, first: Vec::new() });
-        assert_eq!(lifted(4_321).as_deref(), Some("4321 decisions lifted"));
-        assert_eq!(lifted(1).as_deref(), Some("1 decision lifted"));
+        assert_eq!(lifted(4_321).as_deref(), Some("4321 decisions removed"));
+        assert_eq!(lifted(1).as_deref(), Some("1 decision removed"));
         assert_eq!(describe_lifted(&Outcome::Decisions(Vec::new())), None);
         assert_eq!(describe_lifted(&Outcome::Unchanged), None);
     }
@@ -151,12 +147,8 @@ mod tests {
     }
 
     #[test]
-    fn formats_times_durations_and_counts() {
+    fn formats_times_and_durations() {
         assert_eq!(format_time(Timestamp::from_secs(1_795_000_000)), "2026-11-18 11:06:40 UTC");
         assert_eq!(format_duration(Duration::from_millis(14_400_900)), "4h");
-        assert_eq!(
-            (format_count(1, "decision"), format_count(0, "decision")),
-            ("1 decision".into(), "0 decisions".into())
-        );
     }
 }

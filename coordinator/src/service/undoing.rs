@@ -3,9 +3,9 @@
 use super::{
     Service,
     error::ServiceError,
-    text::format_count,
     writer::{ChangeContext, Written},
 };
+use netguard_core::plural::counted;
 use netguard_ledger::{AuditEntry, Command, Ledger, Outcome, Undone};
 use netguard_proto::{convert, v1};
 
@@ -56,14 +56,14 @@ fn has_effect(entry: &AuditEntry) -> bool {
 
 fn describe(Undone { what, restored, lifted, allowed, disallowed }: &Undone) -> String {
     let count = |decisions: &[_], fate| {
-        (!decisions.is_empty()).then(|| format!("{} {fate}", format_count(decisions.len(), "decision")))
+        (!decisions.is_empty()).then(|| format!("{} {fate}", counted(decisions.len(), "decision")))
     };
     let parts = [
         Some(format!("{what} is undone")),
         allowed.as_ref().map(|entry| format!("{} is on the allowlist as before", entry.prefix)),
         disallowed.map(|prefix| format!("{prefix} is no longer on the allowlist")),
         count(restored, "restored"),
-        count(lifted, "lifted"),
+        count(lifted, "removed"),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }

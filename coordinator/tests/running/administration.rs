@@ -55,7 +55,7 @@ async fn a_block_is_listed_explained_audited_and_lifted() {
     assert_eq!(status.revision, written.revision);
 
     let lifted = owner.unblock(UnblockRequest { what: "203.0.113.0/24".into(), ..Default::default() }).await;
-    assert_eq!(lifted.unwrap().into_inner().outcome, "1 decision lifted");
+    assert_eq!(lifted.unwrap().into_inner().outcome, "1 decision removed");
     assert_eq!(decisions(&cluster).await, []);
     let nothing = owner.unblock(UnblockRequest { what: "203.0.113.7".into(), ..Default::default() }).await;
     assert_eq!(nothing.unwrap_err().code(), Code::NotFound);
@@ -66,7 +66,7 @@ async fn a_block_is_listed_explained_audited_and_lifted() {
         .unwrap()
         .into_inner();
     assert!(!why.decisions[0].active);
-    assert!(why.notes.iter().any(|note| note.contains("admin:owner/owner lifted it")), "{:?}", why.notes);
+    assert!(why.notes.iter().any(|note| note.contains("admin:owner/owner unblocked it")), "{:?}", why.notes);
 
     let audit = owner
         .list_audit(ListAuditRequest { limit: 1000, ..ListAuditRequest::default() })
@@ -155,7 +155,7 @@ async fn the_allowlist_lifts_and_prevents_decisions() {
     let entry =
         AllowlistEntry { prefix: "203.0.113.0/24".into(), reason: "partner".into(), ..Default::default() };
     let written = owner.add_allowlist(entry).await.unwrap().into_inner();
-    assert_eq!(written.outcome, "203.0.113.0/24 is allowed; 1 decision lifted");
+    assert_eq!(written.outcome, "203.0.113.0/24 is allowed; 1 decision removed");
     let refused = owner.block(block("203.0.113.7")).await.unwrap_err();
     assert!(refused.message().contains("partner"), "{}", refused.message());
 

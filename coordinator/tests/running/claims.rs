@@ -51,7 +51,10 @@ async fn a_source_released_by_one_import_stays_blocked_by_another() {
     let left = decisions(&cluster).await;
     assert_eq!((left[0].reason.as_str(), left[0].expires_at), ("daily list", shared[0].expires_at));
     assert_eq!(owner.unblock(release("fail2ban sshd")).await.unwrap_err().code(), Code::NotFound);
-    assert_eq!(owner.unblock(release("daily list")).await.unwrap().into_inner().outcome, "1 decision lifted");
+    assert_eq!(
+        owner.unblock(release("daily list")).await.unwrap().into_inner().outcome,
+        "1 decision removed"
+    );
     assert_eq!(decisions(&cluster).await, []);
 }
 
@@ -66,7 +69,7 @@ async fn several_decisions_are_lifted_with_one_request() {
     let ended = "0".repeat(32);
     let request = UnblockRequest { also: vec![ids[1].clone(), ended], ..unblock(&ids[0]) };
     let lifted = owner.unblock(request).await.unwrap().into_inner();
-    assert_eq!((lifted.outcome.as_str(), lifted.total), ("2 decisions lifted", Some(2)));
+    assert_eq!((lifted.outcome.as_str(), lifted.total), ("2 decisions removed", Some(2)));
     assert_eq!(decisions(&cluster).await.len(), 1);
 }
 
@@ -109,7 +112,7 @@ async fn a_failed_unblock_names_the_decision_that_blocks_the_source() {
     let id = hex(&made[0].id);
     owner.unblock(unblock(&id)).await.unwrap();
     let over = why(owner.unblock(unblock(&id)).await.unwrap_err());
-    assert!(over.contains("about 203.0.113.7 has already ended: somebody lifted it"), "{over}");
+    assert!(over.contains("about 203.0.113.7 has already ended: somebody unblocked it"), "{over}");
 
     let office = AllowlistEntry { prefix: "192.0.2.0/24".into(), ..Default::default() };
     owner.add_allowlist(office).await.unwrap();

@@ -42,19 +42,9 @@ async fn carry_out(admin: &mut Admin, change: Change) -> Result<String, String> 
     Ok(match answer.into_inner() {
         Answer::Write(written) => written.outcome,
         Answer::SetPerson(changed) => changed.outcome,
-        Answer::Import(ImportResponse { made, prolonged, unchanged, refused, .. }) => {
-            let refused = refused.len();
-            format!(
-                "{made} decisions made, {prolonged} prolonged, {unchanged} unchanged; {refused} entries refused"
-            )
+        counts @ (Answer::Import(_) | Answer::ImportAllowlist(_) | Answer::PruneAgents(_)) => {
+            WriteResponse::from(counts).outcome
         }
-        Answer::ImportAllowlist(ImportAllowlistResponse { added, unchanged, refused, lifted, .. }) => {
-            let refused = refused.len();
-            format!(
-                "{added} entries added, {unchanged} unchanged, {refused} refused; {lifted} decisions lifted"
-            )
-        }
-        Answer::PruneAgents(pruned) => format!("{} agents are removed from the registry", pruned.count),
         created @ Answer::CreateHoneytoken(_) => WriteResponse::from(created).outcome,
         Answer::CreateToken(_) => "a join token is created".to_owned(),
         Answer::AddBouncer(added) => format!("bouncer {} is registered and has an API key", added.name),

@@ -70,7 +70,7 @@ async fn an_unblock_names_the_host_that_it_cannot_reach() {
     owner.block(BlockRequest { prefix: "203.0.113.7".into(), ..Default::default() }).await.unwrap();
     let lifted =
         owner.unblock(UnblockRequest { what: "203.0.113.7".into(), ..Default::default() }).await.unwrap();
-    assert!(lifted.get_ref().notes.concat().starts_with("not lifted yet on web-1:"), "{lifted:?}");
+    assert!(lifted.get_ref().notes.concat().starts_with("not unblocked yet on web-1:"), "{lifted:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -22,7 +22,7 @@ use crate::{
     store::StoreKind,
 };
 use anyhow::Context as _;
-use netguard_core::shard::NodeId;
+use netguard_core::{plural::counted, shard::NodeId};
 use netguard_daemon::{client, identity::Identity};
 use netguard_proto::PEER_SERVER_NAME;
 use source::Source;
@@ -206,8 +206,11 @@ impl fmt::Display for RecoveryPlan {
 }
 
 fn summary(ledger: &netguard_ledger::Ledger) -> String {
-    let mut text =
-        format!("{} decisions, {} allowlist entries", ledger.decision_count(), ledger.allowlist_count());
+    let mut text = format!(
+        "{}, {}",
+        counted(ledger.decision_count(), "decision"),
+        counted(ledger.allowlist_count(), "allowlist entry")
+    );
     let agents = ledger.agents().filter(|agent| agent.revoked.is_none()).count();
     let _ = write!(text, ", {agents} enrolled, policy version {}", ledger.policy_version());
     text

@@ -110,7 +110,7 @@ events! {
     HeldBack(HeldBackEvent) = "held_back"
         "A proposed decision was not made; `held_back_by` gives the reason: never-block, the allowlist, a missing proof or a cap.",
     Unblock(UnblockEvent) = "unblock"
-        "A decision was lifted before it expired: by an admin, by the allowlist, or because its target must never be blocked.",
+        "A decision was removed before it expired: by an admin, by the allowlist, or because its target must never be blocked.",
     Expire(ExpireEvent) = "expire"
         "Something has expired. There is an event for each decision that was enforced; simulated decisions, allowlist entries and \
          tokens are only counted.",
@@ -167,7 +167,7 @@ events! {
     Loss(LossEvent) = "loss"
         "A sensor dropped packets or evidence; `losses` counts them by stage and reason.",
     Condition(ConditionEvent) = "condition"
-        "A condition of a sensor or responder began (`begins`), ended (`ends`), or existed before the agent connected (`holds`).",
+        "A problem of a sensor or responder began (`begins`), ended (`ends`), or existed before the agent connected (`holds`).",
     LogSource(LogSourceEvent) = "log_source"
         "A log of a host can now be read (`read`), cannot be read (`unreadable`), is in another format than the expected one \
          (`not_understood`), names a proxy instead of its clients (`hides_clients`), is needed by a service or pack \

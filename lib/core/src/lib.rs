@@ -50,6 +50,7 @@ pub mod net;
 pub mod output;
 pub mod percent;
 pub mod plan;
+pub mod plural;
 pub mod pod;
 pub mod policy;
 pub mod rate;

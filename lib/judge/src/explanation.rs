@@ -17,6 +17,7 @@ use netguard_core::{
     evidence::LogSummary,
     kind::{Kind, KindSet},
     net::Prefix,
+    plural::counted,
     policy::{KindSettings, Measure, Mode, Policy, Rule, Suppression},
     rules::{RuleKey, Whitelisted, describe_leak},
     standing::Standing,
@@ -342,8 +343,8 @@ impl fmt::Display for Explanation {
             Self::Evidence(evidence) => evidence.fmt(f),
             Self::Balance { subject, heading, .. } => write!(f, "{subject}: {heading}"),
             Self::ActScore { subject, act_score, sensors } => {
-                let unit = if *sensors == 1 { "sensor" } else { "sensors" };
-                write!(f, "{subject}: a decision needs {act_score} points; reported by {sensors} {unit}")
+                let sensors = counted(*sensors, "sensor");
+                write!(f, "{subject}: a decision needs {act_score} points; reported by {sensors}")
             }
             Self::Proposed { target, verb, ago, repeat_in } => write!(
                 f,
@@ -392,8 +393,8 @@ impl fmt::Display for LoggedLines {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { subject, sensor, summary, ago, support } = self;
         let LogSummary { log, rule, lines, .. } = summary;
-        let unit = if *lines == 1 { "line" } else { "lines" };
-        write!(f, "{subject}: {lines} {unit} of {log} on {sensor}, the last {} ago: {rule}", rounded(*ago))?;
+        let lines = counted(*lines, "line");
+        write!(f, "{subject}: {lines} of {log} on {sensor}, the last {} ago: {rule}", rounded(*ago))?;
         if let Some((points, needed)) = support {
             write!(f, " (worth {points} points at most, a decision needs {needed})")?;
         }

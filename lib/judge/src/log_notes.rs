@@ -2,6 +2,7 @@
 
 use netguard_core::{
     evidence::{EvidenceRecord, LogSummary},
+    plural::counted,
     time::Timestamp,
 };
 use serde::{Deserialize, Serialize};
@@ -114,18 +115,18 @@ impl LogNotes {
         let mut last_named = None;
         for LogNote { sensor, summary, .. } in notes.iter().rev().take(MAX_NAMED) {
             let LogSummary { log, rule, lines, workload, .. } = summary;
-            let lines_word = if *lines == 1 { "line" } else { "lines" };
+            let lines = counted(*lines, "line");
             let named = Some((sensor, log));
             if last_named == named {
                 // Continues within the parentheses of the same log.
                 text.pop();
-                let _ = write!(text, ", {rule}: {lines} {lines_word})");
+                let _ = write!(text, ", {rule}: {lines})");
                 continue;
             }
             let before = if last_named.is_none() { "; see" } else { "," };
             let place =
                 if workload.is_empty() { format!("{log} of") } else { format!("the log of {workload} on") };
-            let _ = write!(text, "{before} {place} {sensor} ({rule}: {lines} {lines_word})");
+            let _ = write!(text, "{before} {place} {sensor} ({rule}: {lines})");
             last_named = named;
         }
         let others = notes.len().saturating_sub(MAX_NAMED);

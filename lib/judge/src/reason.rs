@@ -3,11 +3,12 @@
 use super::{
     last_peers::LastPeers,
     measure::Measurement,
-    wording::{count, describe_matches, rounded},
+    wording::{describe_matches, rounded},
 };
 use netguard_core::{
     evidence::Fact,
     net::Protocol,
+    plural::counted,
     policy::{Measure, SubjectType},
     subject::Service,
 };
@@ -49,28 +50,28 @@ fn describe_evidence(measurement: &Measurement, names: ReasonContext<'_>) -> Str
         | Measure::FailedHosts
         | Measure::DailyFailedPorts
         | Measure::DailyFailedHosts => {
-            let (ports, hosts) = (count(measurement.ports, "port"), count(measurement.hosts, "host"));
+            let (ports, hosts) = (counted(measurement.ports, "port"), counted(measurement.hosts, "host"));
             format!("failed connections to {ports} on {hosts}")
         }
         Measure::DistributedScanPorts => {
             let host = service.map(|service| format!(" of {}", service.address)).unwrap_or_default();
-            let (sources, ports) = (count(measurement.hosts, "source"), count(measurement.ports, "port"));
+            let (sources, ports) = (counted(measurement.hosts, "source"), counted(measurement.ports, "port"));
             format!("failed connections from {sources} to {ports}{host}")
         }
         Measure::ShortLoginSessions => {
-            format!("{} on port {login_port}", count(measurement.value, "refused login"))
+            format!("{} on port {login_port}", counted(measurement.value, "refused login"))
         }
         Measure::EmptySessions => {
-            let connections = count(measurement.handshakes, "connection");
-            format!("{connections} to {} without sending data", count(measurement.hosts, "endpoint"))
+            let connections = counted(measurement.handshakes, "connection");
+            format!("{connections} to {} without sending data", counted(measurement.hosts, "endpoint"))
         }
         Measure::UnansweredSyns => {
             let service = service.map(|service| format!(" to {service}")).unwrap_or_default();
-            let handshakes = count(measurement.counts.handshakes, "handshake");
+            let handshakes = counted(measurement.counts.handshakes, "handshake");
             format!(
                 "{} of {}{service} without a handshake, {handshakes} completed",
                 measurement.value,
-                count(measurement.counts.syns, "SYN"),
+                counted(measurement.counts.syns, "SYN"),
             )
         }
         Measure::UnansweredUdpFlows
@@ -93,21 +94,21 @@ fn describe_evidence(measurement: &Measurement, names: ReasonContext<'_>) -> Str
             format!("{} {unit}{service}", measurement.value)
         }
         Measure::DhcpClients => {
-            format!("{} requested an IP address", count(measurement.value, "MAC address"))
+            format!("{} requested an IP address", counted(measurement.value, "MAC address"))
         }
         Measure::DhcpMessages => {
-            format!("{} from one MAC address", count(measurement.value, "DHCP message"))
+            format!("{} from one MAC address", counted(measurement.value, "DHCP message"))
         }
         Measure::ForeignArpClaims => {
             let address = service.map(|service| format!(" {}", service.address)).unwrap_or_default();
             let mac = peer.peer_of(Fact::HostClaim);
-            format!("{mac} claimed{address} {} without a request", count(measurement.value, "time"))
+            format!("{mac} claimed{address} {} without a request", counted(measurement.value, "time"))
         }
         Measure::UnansweredProtocols => {
-            format!("{} without an answer", count(measurement.value, "IP protocol"))
+            format!("{} without an answer", counted(measurement.value, "IP protocol"))
         }
-        Measure::UnansweredPings => format!("unanswered pings to {}", count(measurement.hosts, "host")),
-        Measure::ArpRequestedHosts => format!("ARP requests for {}", count(measurement.hosts, "address")),
+        Measure::UnansweredPings => format!("unanswered pings to {}", counted(measurement.hosts, "host")),
+        Measure::ArpRequestedHosts => format!("ARP requests for {}", counted(measurement.hosts, "address")),
         Measure::FactCount(fact) if fact.is_outbound() => {
             let unit = unit(measurement.rule.row.measure);
             format!("{} {unit}{} {}", measurement.value, before_peer(fact), peer.peer_of(fact))
@@ -151,7 +152,7 @@ fn describe_proof(measurement: &Measurement) -> String {
         }
         Measure::ShortLoginSessions if measurement.is_proven => ", proven by completed handshakes".to_owned(),
         _ if measurement.is_proven => {
-            format!(", proven by {}", count(measurement.handshakes, "completed handshake"))
+            format!(", proven by {}", counted(measurement.handshakes, "completed handshake"))
         }
         _ => ", not proven: the address may be forged".to_owned(),
     }

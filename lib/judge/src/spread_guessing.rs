@@ -78,7 +78,7 @@ fn describe(strangers: usize, ports: Ports, tries: Tries) -> String {
         ),
     };
     format!(
-        "a botnet guesses passwords: at least {strangers} strangers failed at {login} within a day, each too rarely for a block; {remedy}"
+        "a botnet guesses passwords: at least {strangers} unknown clients failed at {login} within a day, each too rarely for a block; {remedy}"
     )
 }
 

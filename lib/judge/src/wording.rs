@@ -1,6 +1,7 @@
 //! Words for numbers and durations in texts for people.
 
 use super::timed_matches::MAX_HOSTS;
+use netguard_core::plural::counted;
 use std::time::Duration;
 
 /// Describes the matches of a pack's rule, such as `6 refused SSH logins on 3 hosts`. The hosts are left out if
@@ -10,7 +11,7 @@ pub(super) fn describe_matches(matches: u64, unit: &str, hosts: u64) -> String {
     match hosts {
         0 => format!("{matches} {unit}"),
         _ if hosts >= MAX_HOSTS as u64 => format!("{matches} {unit} on at least {MAX_HOSTS} hosts"),
-        _ => format!("{matches} {unit} on {}", count(hosts, "host")),
+        _ => format!("{matches} {unit} on {}", counted(hosts, "host")),
     }
 }
 
@@ -23,11 +24,6 @@ fn singular(unit: &str) -> String {
         || noun.strip_suffix("es").filter(|stem| stem.ends_with("ss") || stem.ends_with("ch"));
     let of_plural = || noun.strip_suffix('s').filter(|stem| !stem.ends_with('s'));
     format!("{}{rest}", of_long_plural().or_else(of_plural).unwrap_or(noun))
-}
-
-pub(super) fn count(number: u64, unit: &str) -> String {
-    let plural = if unit.ends_with("ss") { "es" } else { "s" };
-    format!("{number} {unit}{}", if number == 1 { "" } else { plural })
 }
 
 /// Rounds up to whole seconds up to two minutes, to whole minutes up to two hours, and to whole hours above. Never

@@ -4,6 +4,7 @@ use crate::{Block, missed::Missed};
 use netguard_core::{
     escape::one_line,
     net::{Prefix, Publisher},
+    plural::counted,
     standing::Standing,
 };
 use netguard_judge::Exemption;
@@ -62,8 +63,8 @@ impl fmt::Display for Traffic {
         writeln!(
             f,
             "Read the traffic of {} in {}.",
-            count(self.packets, "packet"),
-            count(self.recordings, "recording")
+            counted(self.packets, "packet"),
+            counted(self.recordings, "recording")
         )?;
         if self.lacks_own {
             writeln!(f, "Every address counts as one of your hosts: name yours with --own.")?;
@@ -72,11 +73,7 @@ impl fmt::Display for Traffic {
             writeln!(f, "No address of --own called a peer in {}: check these addresses.", one_line(name))?;
         }
         let alerts = self.suspects.iter().filter(|it| it.may_be_compromised()).count();
-        writeln!(
-            f,
-            "NetGuard would have reported {} as possibly compromised.",
-            count(alerts as u64, "host")
-        )?;
+        writeln!(f, "NetGuard would have reported {} as possibly compromised.", counted(alerts, "host"))?;
         for suspect in self.suspects.iter().take(MAX_ROWS) {
             let verdict =
                 if suspect.may_be_compromised() { "may be compromised" } else { "has activity to review" };
@@ -177,8 +174,8 @@ impl Summary {
     pub(crate) fn compared_with(&self, other: &Self, name: &str) -> String {
         let mut text = format!(
             "\nWith the strictness {name}, it would have blocked {} and stopped {}.\n",
-            count(other.sources.len() as u64, "source"),
-            count(other.stopped, "attempt")
+            counted(other.sources.len(), "source"),
+            counted(other.stopped, "attempt")
         );
         for (title, one, another) in
             [("Blocked in addition", self, other), ("No longer blocked", other, self)]
@@ -199,9 +196,9 @@ impl Summary {
     /// Returns a line for each thing that could not be read.
     pub(crate) fn omissions(&self) -> String {
         let more = self.skipped.values().skip(MAX_ROWS).flatten().count();
-        let more = (more > 0).then(|| format!("Skipped {}.", count(more as u64, "more file")));
+        let more = (more > 0).then(|| format!("Skipped {}.", counted(more, "more file")));
         let unreadable = (self.unreadable > 0).then(|| {
-            format!("{} could not be read, such as {}.", count(self.unreadable, "line"), self.example)
+            format!("{} could not be read, such as {}.", counted(self.unreadable, "line"), self.example)
         });
         let forgeable = self.forgeable.iter().map(|(remedy, files)| {
             one_line(&format!("Lines of {} lead to no block, since {remedy}.", list(files, "more file")))
@@ -226,12 +223,8 @@ fn describe_skipped(reason: &str, files: &[String]) -> String {
 fn list(names: &[String], unit: &str) -> String {
     match names.split_at(names.len().min(MAX_ROWS)) {
         (named, []) => named.join(", "),
-        (named, others) => format!("{} and {}", named.join(", "), count(others.len() as u64, unit)),
+        (named, others) => format!("{} and {}", named.join(", "), counted(others.len(), unit)),
     }
-}
-
-fn count(number: u64, unit: &str) -> String {
-    format!("{number} {unit}{}", if number == 1 { "" } else { "s" })
 }
 
 fn write_table(f: &mut fmt::Formatter<'_>, rows: &[(&Prefix, &Blocked)]) -> fmt::Result {
@@ -258,7 +251,7 @@ impl fmt::Display for Summary {
                 f,
                 "{}It would have blocked {}.",
                 self.omissions(),
-                count(self.sources.len() as u64, "source")
+                counted(self.sources.len(), "source")
             )?;
             return self
                 .sources
@@ -269,8 +262,8 @@ impl fmt::Display for Summary {
         write!(
             f,
             "Read {} in {}.\n{}",
-            count(self.lines, "line"),
-            count(self.files, "file"),
+            counted(self.lines, "line"),
+            counted(self.files, "file"),
             self.omissions()
         )?;
         self.write_blocked(f)?;
@@ -293,21 +286,21 @@ impl Summary {
             )?;
         }
         if self.refusable_behind_cdn > 0 {
-            let requests = count(self.refusable_behind_cdn, "request");
+            let requests = counted(self.refusable_behind_cdn, "request");
             writeln!(f, "A connected web server would have refused {requests} that came through a CDN.")?;
         }
         Ok(())
     }
 
     fn write_blocked(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let attempts = count(self.attempts, "attempt");
+        let attempts = counted(self.attempts, "attempt");
         if self.sources.is_empty() {
             writeln!(f, "NetGuard would have blocked nobody, after {attempts}.")?;
             return self.write_refusable(f);
         }
         let at_least = if self.sources.len() == MAX_SOURCES { "at least " } else { "" };
         let (sources, percent) =
-            (count(self.sources.len() as u64, "source"), self.stopped * 100 / self.attempts.max(1));
+            (counted(self.sources.len(), "source"), self.stopped * 100 / self.attempts.max(1));
         writeln!(
             f,
             "NetGuard would have blocked {at_least}{sources}, and stopped {} of {attempts} ({percent} %).",

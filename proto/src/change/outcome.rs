@@ -2,6 +2,7 @@
 
 use super::Answer;
 use crate::v1;
+use netguard_core::plural::counted;
 
 /// The most entries of a list that the notes name.
 const MAX_NOTES: usize = 20;
@@ -12,10 +13,9 @@ impl From<Answer> for v1::WriteResponse {
         let (outcome, notes) = match answer {
             Answer::Write(written) => return written,
             Answer::Import(v1::ImportResponse { made, prolonged, unchanged, refused, .. }) => {
-                let refusals = refused.len();
-                let text = format!(
-                    "{made} decisions made, {prolonged} prolonged, {unchanged} unchanged; {refusals} entries refused"
-                );
+                let (made, refusals) = (counted(made, "decision"), counted(refused.len(), "entry"));
+                let text =
+                    format!("{made} made, {prolonged} extended, {unchanged} unchanged; {refusals} refused");
                 (text, describe_refused(refused))
             }
             Answer::ImportAllowlist(v1::ImportAllowlistResponse {
@@ -26,13 +26,13 @@ impl From<Answer> for v1::WriteResponse {
                 ..
             }) => {
                 let refusals = refused.len();
-                let text = format!(
-                    "{added} entries added, {unchanged} unchanged, {refusals} refused; {lifted} decisions lifted"
-                );
+                let (added, removed) = (counted(added, "entry"), counted(lifted, "decision"));
+                let text =
+                    format!("{added} added, {unchanged} unchanged, {refusals} refused; {removed} removed");
                 (text, describe_refused(refused))
             }
             Answer::PruneAgents(pruned) => {
-                let text = format!("{} agents are removed from the registry", pruned.count);
+                let text = format!("{} removed from the registry", counted(pruned.count, "agent"));
                 let agents = pruned.agents.into_iter().take(MAX_NOTES);
                 (text, agents.map(|agent| format!("{}/{}", agent.role, agent.id)).collect())
             }

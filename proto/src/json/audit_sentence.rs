@@ -50,7 +50,7 @@ const ACTIONS: &[(&str, &str, &str, &str, About, bool)] = &[
     ("block", "blocked", "block", "{}", About::Source, REASON),
     ("throttle", "throttled", "throttle", "{}", About::Source, REASON),
     ("unblock", "unblocked", "unblock", "{}", About::Source, REASON),
-    ("prolong", "prolonged", "prolong", "the {}", About::Source, REASON),
+    ("prolong", "extended", "extend", "the {}", About::Source, REASON),
     ("decision.change", "changed", "change", "the {}", About::Source, DETAIL),
     ("undo", "undid", "undo", "{}", About::Source, REASON),
     ("propose", "decided", "decide", "to {}", About::Source, DETAIL),
@@ -113,16 +113,58 @@ const ACTIONS: &[(&str, &str, &str, &str, About, bool)] = &[
     ("session.end", "signed", "sign", "out {}", About::Person, DETAIL),
     ("api_token.create", "created", "create", "the API token {}", About::Other, DETAIL),
     ("api_token.revoke", "revoked", "revoke", "the API token {}", About::Other, DETAIL),
+    ("session.refused", "refused", "refuse", "sign-ins: {}", About::Other, DETAIL),
+    ("console.address", "set", "set", "the address of the console to {}", About::Other, DETAIL),
+    ("admin.issue", "issued", "issue", "a certificate for {}", About::Other, DETAIL),
+    ("admin.unknown", "saw", "record", "the unknown certificate {}", About::Other, DETAIL),
+    ("admin.accept", "accepted", "accept", "the certificate of {}", About::Other, DETAIL),
+    ("admin.refuse_unknown", "switched", "switch", "the refusal of unknown certificates {}", About::Other, DETAIL),
+    ("ca.rotate", "began", "begin", "to replace the certificate authorities", About::Other, DETAIL),
+    ("ca.renew", "began", "begin", "to renew all certificates in {}", About::Other, DETAIL),
+    ("ca.present", "began", "begin", "to use the new certificates in {}", About::Other, DETAIL),
+    ("ca.withdraw", "withdrew", "withdraw", "the old certificate authorities in {}", About::Other, DETAIL),
+    ("initialise", "created", "create", "the cluster {}", About::Other, DETAIL),
+    ("membership", "decided", "decide", "to {}", About::Other, DETAIL),
+    ("cluster.upgrade", "upgraded", "upgrade", "the cluster {}", About::Other, DETAIL),
+    ("cluster.clock", "set", "set", "the clock of the cluster {}", About::Other, DETAIL),
+    ("expire", "removed", "remove", "expired entries", About::Other, DETAIL),
+    ("never_block.set", "set", "set", "the never-block list of {}", About::Other, DETAIL),
+    ("enrol.refused", "refused", "refuse", "an enrolment: {}", About::Other, DETAIL),
+    ("agents.prune", "removed", "remove", "the agents that are long gone", About::Other, DETAIL),
+    ("agent.left", "signed", "sign", "off {}", About::Other, DETAIL),
+    ("agent.returned", "recorded", "record", "the return of {}", About::Other, DETAIL),
+    ("host.deleted", "recorded", "record", "the deletion of the node {}", About::Host, DETAIL),
+    ("host.returned", "recorded", "record", "the return of the node {}", About::Host, DETAIL),
+    ("host.coordinator", "recorded", "record", "that {}", About::Host, DETAIL),
+    ("sensor.networks", "recorded", "record", "the networks of {}", About::Host, DETAIL),
+    ("sensor.accept", "accepted", "accept", "the networks of {}", About::Host, DETAIL),
+    ("rollout.stage", "began", "begin", "rollout {}", About::Fleet, DETAIL),
+    ("breaker.trip", "paused", "pause", "automatic blocks because of {}", About::Other, REASON),
+    ("breaker.reset", "resumed", "resume", "automatic blocks: {}", About::Other, DETAIL),
+    ("content.stage", "began", "begin", "to test the rule pack {}", About::Other, DETAIL),
+    ("content.promote", "promoted", "promote", "the rule pack {} to all hosts", About::Other, REASON),
+    ("content.rollback", "withdrew", "withdraw", "the rule pack {}", About::Other, REASON),
+    ("outputs.test", "sent", "send", "a test event to the output {}", About::Other, DETAIL),
+    ("outputs.retry", "sent", "send", "the refused events of the output {} again", About::Other, DETAIL),
+    ("outputs.replay", "sent", "send", "stored events to the output {} again", About::Other, DETAIL),
+    ("outputs.forget", "discarded", "discard", "the refused events of the output {}", About::Other, DETAIL),
+    ("decoy.remove", "removed", "remove", "the decoy {}", About::Decoys, DETAIL),
+    ("models.add", "added", "add", "{} of the model", About::Models, DETAIL),
+    ("models.threshold", "set", "set", "the threshold for {} of the model", About::Models, DETAIL),
+    ("models.refuse", "refused", "refuse", "{} of the model", About::Models, DETAIL),
+    ("quality.import", "imported", "import", "{} on the quality of detections", About::Other, DETAIL),
 ];
 
 /// Words of stored subjects, and what the sentence has in their place.
-const REWORDED: [(&str, &str); 6] = [
+const REWORDED: [(&str, &str); 8] = [
     (" is removed from the fleet", ""),
     (" has the name ", " to "),
     (" can be replaced with ", " with "),
     (" is labelled ", " to "),
     ("admin:", ""),
-    (" at ", ", only "),
+    (" 1 entries", " 1 entry"),
+    ("restored from a backup", "restore a backup"),
+    ("recovered from ", "recover from "),
 ];
 
 impl Sentence {
@@ -140,7 +182,7 @@ impl Sentence {
             return Self { person: person(actor), before, target: subject.to_owned(), ..Self::default() };
         };
         let (subject, reason) = split_reason(subject).filter(|_| has_reason).unwrap_or((subject, ""));
-        let subject = readable(action, subject, outcome);
+        let subject = readable(action, about, subject, outcome);
         // The reason of a rollout's end begins with its author.
         let reason =
             reason.strip_prefix(&format!("by {actor}")).map_or(reason, |it| it.trim_start_matches(": "));
@@ -248,7 +290,7 @@ fn split_reason(subject: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns a stored subject in the words of the sentence.
-fn readable(action: &str, subject: &str, outcome: &str) -> String {
+fn readable(action: &str, about: About, subject: &str, outcome: &str) -> String {
     let is_id = |word: &str| word.len() == 32 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
     let subject = match action {
         // Before version 8 of the ledger, only the outcome has the target: "decision ID: block TARGET (1 lifted)".
@@ -265,6 +307,10 @@ fn readable(action: &str, subject: &str, outcome: &str) -> String {
     };
     let mut words =
         REWORDED.iter().fold(subject.to_owned(), |text, (stored, shown)| text.replacen(stored, shown, 1));
+    // The subject of a decision names its ports after "at".
+    if about == About::Source || action == "import" {
+        words = words.replacen(" at ", ", only ", 1);
+    }
     if action == "host.label" {
         let label =
             |word: &str| word.strip_suffix('=').map_or_else(|| word.to_owned(), |key| format!("no {key}"));
@@ -319,7 +365,7 @@ mod tests {
                 "prolong",
                 "throttle of 192.0.2.1 for 60 s",
                 "unchanged",
-                "tried to prolong the throttle of [192.0.2.1] for 1m",
+                "tried to extend the throttle of [192.0.2.1] for 1m",
             ),
             ("rollout.revert", "3: by alice: too wide", "", "reverted rollout [3]: too wide"),
             ("allowlist.add", "192.0.2.0/24: office", "", "put [192.0.2.0/24] on the allowlist: office"),
@@ -340,6 +386,16 @@ mod tests {
                 "changed the labels of [web-1] to a=b no site",
             ),
             ("person.change", "bob: role admin:owner", "done", "changed the account of [bob]: role owner"),
+            ("import", "block of 1 entries at mail", "imported", "imported a [block] of 1 entry, only mail"),
+            ("cluster.upgrade", "to version 8", "done", "upgraded the cluster [to] version 8"),
+            ("membership", "restored from a backup", "done", "decided to [restore] a backup"),
+            ("membership", "add coordinator 2 at b:7444", "done", "decided to [add] coordinator 2 at b:7444"),
+            (
+                "content.rollback",
+                "shop version 3: by alice: strict",
+                "",
+                "withdrew the rule pack [shop] version 3: strict",
+            ),
             ("of.newer_version", "x", "done", "carried out of.newer_version for [x]"),
         ] {
             let words = Sentence::new("alice", action, subject, outcome);

@@ -2,7 +2,10 @@
 
 use super::{format_iso, text::known};
 use crate::v1;
-use netguard_core::feed::{self, Reading, RefusedIndicator};
+use netguard_core::{
+    feed::{self, Reading, RefusedIndicator},
+    plural::counted,
+};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -126,15 +129,13 @@ impl FeedSummary {
     #[must_use]
     pub fn in_words(&self) -> String {
         let types = [
-            (self.addresses, "address", "es"),
-            (self.names, "name", "s"),
-            (self.urls, "URL", "s"),
-            (self.fingerprints, "JA4 fingerprint", "s"),
+            (self.addresses, "address"),
+            (self.names, "name"),
+            (self.urls, "URL"),
+            (self.fingerprints, "JA4 fingerprint"),
         ];
-        let present = types.into_iter().filter(|(count, ..)| *count > 0);
-        let words: Vec<String> = present
-            .map(|(count, noun, end)| format!("{count} {noun}{}", if count == 1 { "" } else { end }))
-            .collect();
+        let present = types.into_iter().filter(|(count, _)| *count > 0);
+        let words: Vec<String> = present.map(|(count, noun)| counted(count, noun)).collect();
         if words.is_empty() { "no entries".to_owned() } else { words.join(", ") }
     }
 

@@ -1,7 +1,7 @@
 //! The content of a report for people, before it has a style. No text is escaped yet.
 
 use crate::json::{Location, Ranked, Report, Step, Tally};
-use netguard_core::{identity::SpiffeId, kind::kind_title, net::service_title};
+use netguard_core::{identity::SpiffeId, kind::kind_title, net::service_title, plural::counted};
 
 /// The length of the longest bar of a series, in characters.
 const BAR_LENGTH: u64 = 24;
@@ -52,9 +52,9 @@ pub(super) fn totals(report: &Report) -> Vec<String> {
     }
     lines.push(compared("Packets stopped", |tally| tally.packets));
     if report.imported > 0 || report.imported_packets > 0 {
-        let (entries, packets) = (report.imported, report.imported_packets);
-        lines
-            .push(format!("Imported lists, counted apart: {entries} new entries, {packets} packets stopped"));
+        let (entries, packets) =
+            (counted(report.imported, "new entry"), counted(report.imported_packets, "packet"));
+        lines.push(format!("Imported lists, counted apart: {entries}, {packets} stopped"));
     }
     lines
 }

@@ -4,6 +4,7 @@ use crate::foreign_text::plain;
 use netguard_core::{
     alert::{Alert, Concern, Headline, Problem},
     event::Severity,
+    plural::counted,
     time::Timestamp,
 };
 use netguard_proto::json::{Report, format_iso};
@@ -280,8 +281,8 @@ fn describe(text: &mut String, alert: &NoticeAlert) {
     let _ = writeln!(text, "{over}{concern}: {summary}");
     if alert.sources > 0 {
         let others = if alert.sources > alert.named_sources.len() as u64 { " and others" } else { "" };
-        let unit = if alert.sources == 1 { "attacker" } else { "attackers" };
-        let _ = writeln!(text, "  {} {unit}: {}{others}", alert.sources, alert.named_sources.join(", "));
+        let attackers = counted(alert.sources, "attacker");
+        let _ = writeln!(text, "  {attackers}: {}{others}", alert.named_sources.join(", "));
     }
     let _ = writeln!(text, "  alert {}, since {}", alert.id, alert.first_at);
 }

@@ -147,7 +147,7 @@ async fn a_refused_event_is_listed_with_its_reason_and_can_be_sent_again() {
     let request = cluster.request(Action::Retry, "hook");
     eventually("the relay answers", || cluster.answer(request).is_some()).await;
     let answer = cluster.answer(request).unwrap();
-    assert_eq!((answer.text.as_str(), answer.has_failed), ("1 events delivered, 0 refused again", false));
+    assert_eq!((answer.text.as_str(), answer.has_failed), ("1 event delivered, 0 refused again", false));
     eventually("it is not listed any more", || cluster.output("hook").refused.is_empty()).await;
     drain.start();
 }

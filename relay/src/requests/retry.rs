@@ -7,6 +7,7 @@ use crate::{
     format::Encode,
     output::{Outcome, Sink, reason},
 };
+use netguard_core::plural::counted;
 use std::{collections::VecDeque, mem, slice, sync::Arc};
 use tokio::time::Instant;
 
@@ -88,14 +89,14 @@ impl<'a> Retry<'a> {
             0 => String::new(),
             gone => format!(", {gone} are no longer in the history"),
         };
-        Ok(format!("{delivered} events delivered, {refused} refused again{gone}"))
+        Ok(format!("{} delivered, {refused} refused again{gone}", counted(delivered, "event")))
     }
 
     /// Confirms the events that the target holds, and returns a summary for people with the reason for which the work ended.
     pub(super) async fn give_up(&mut self, why: &str) -> String {
         // The first reason is the one that matters.
         let _ = self.finish().await;
-        format!("{} events were delivered, and then no more: {why}", self.delivered)
+        format!("{} delivered, and then no more: {why}", counted(self.delivered, "event"))
     }
 
     async fn flush(&mut self) -> Result<(), String> {

@@ -11,9 +11,9 @@ use netguard_core::{
 };
 use std::{collections::BTreeMap, net::IpAddr};
 
-pub(crate) const LIFTED: &str = "root has lifted it on this host, with `netguard unblock`";
+pub(crate) const LIFTED: &str = "root has unblocked it on this host, with `netguard unblock`";
 pub(crate) const HAS_HOLE: &str =
-    "root has lifted it for single addresses on this host, with `netguard unblock`";
+    "root has unblocked it for single addresses on this host, with `netguard unblock`";
 
 /// The lifted decisions by the address for which that was done. `None` until the cluster has sent its decisions.
 pub(crate) type Lifts = BTreeMap<IpAddr, Option<Vec<DecisionId>>>;

@@ -195,7 +195,7 @@ impl<B: Backend> Service<B> {
         if let (Some(file), Ok(bytes)) = (&self.local.file, serde_json::to_vec(&self.notes))
             && let Err(error) = replace::file_without_sync(file, &bytes, 0o600)
         {
-            tracing::warn!(file = %file.display(), %error, "cannot store the lifted decisions: check the disk");
+            tracing::warn!(file = %file.display(), %error, "cannot store the local unblocks: check the disk");
         }
     }
 }

@@ -157,7 +157,7 @@ async fn a_listed_url_is_an_alert_and_blocks_follow_their_feed() -> anyhow::Resu
         prints(&host, "feeds show bad", &["1 blocked"]);
         prints(&host, &upload, &["it blocks 2"]);
         prints(&host, "blocklist", &["21.0.0.1"]);
-        prints(&host, "allowlist add 21.0.0.1", &["lifted"]);
+        prints(&host, "allowlist add 21.0.0.1", &["removed"]);
         prints(&host, "allowlist remove 21.0.0.1", &["no longer allowed"]);
         host.wait_for(&["blocklist"], "21.0.0.1", true).await?;
         fs::write(&file, "21.0.0.1\n")?;

@@ -84,7 +84,7 @@ mod long {
             host.run("block 192.0.2.0/24")?;
             host.shows("explain 192.0.2.1 --local", "state     enforced").await?;
             assert!(host.run("unblock 192.0.2.1 --local")?.contains("stays blocked"));
-            assert!(host.run("explain 192.0.2.1 --local")?.contains("root has lifted it"));
+            assert!(host.run("explain 192.0.2.1 --local")?.contains("root has unblocked it"));
             assert!(host.run("explain 192.0.2.2 --local")?.contains("state     enforced"));
             host.shows("explain 192.0.2.1 --verbose", "for single addresses").await?;
             host.run("block 192.0.2.1 --ttl 10m")?;
@@ -133,7 +133,7 @@ mod long {
             first.set_up(&format!("restore {backup:?}"))?;
             assert!(fs::read_to_string(first.directory.join("netguard.yaml"))?.contains("ops@example.org"));
             first.shows("admin events", ATTACKER).await?;
-            first.shows(&format!("admin explain {ATTACKER}"), "lifted").await?;
+            first.shows(&format!("admin explain {ATTACKER}"), "unblocked it").await?;
             assert!(!web.has_rule());
             web.run(&format!("unblock {ATTACKER} --undo"))?;
             web.blocks().await

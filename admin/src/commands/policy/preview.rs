@@ -7,6 +7,7 @@ use crate::{
     output::{View, table},
 };
 use netguard_client::progress::Progress;
+use netguard_core::plural::counted;
 use netguard_proto::{
     MAX_MESSAGE_BYTES,
     json::PolicyPreview,
@@ -24,7 +25,8 @@ pub(super) const TEST_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl View for PolicyPreview {
     fn text(&self, _: u64) -> String {
-        let mut text = format!("{} decisions gained, {} lost, {} kept", self.gained, self.lost, self.kept);
+        let mut text =
+            format!("{} gained, {} lost, {} kept", counted(self.gained, "decision"), self.lost, self.kept);
         if let Some(since) = &self.reaches_back_to {
             text.push_str(&format!(", based on the evidence since {since}"));
         }

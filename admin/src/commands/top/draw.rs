@@ -8,6 +8,7 @@ use super::{
     screen::{Popup, Screen},
 };
 use crate::{escape, moment::format_duration};
+use netguard_core::plural::counted;
 use netguard_proto::json::{Status, format_iso};
 use ratatui::{
     Frame,
@@ -104,7 +105,7 @@ fn statistics(status: &Status) -> [String; 5] {
     [
         escape::one_line(&status.mode).into_owned(),
         match status.simulated {
-            0 => format!("{} decisions", status.decisions),
+            0 => counted(status.decisions, "decision"),
             simulated => format!("{} enforced, {simulated} simulated", status.decisions),
         },
         format!("all in force on {}/{} hosts", status.responders_effective, status.responders),

@@ -131,7 +131,7 @@ async fn a_change_of_a_detected_block_names_the_person() {
     });
     let page = Browser::open(&fake).await.get("/ui/history").await.text();
     for expected in
-        ["2 events", "alice prolonged the block of 203.0.113.7", "bob changed the block of 203.0.113.7"]
+        ["2 events", "alice extended the block of 203.0.113.7", "bob changed the block of 203.0.113.7"]
     {
         assert!(page.contains(expected), "{expected}: {page}");
     }

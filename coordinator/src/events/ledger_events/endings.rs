@@ -11,7 +11,7 @@ use netguard_core::{
 use netguard_ledger::{AccessCommand, Change, Command, FeedCommand, Outcome};
 use std::collections::BTreeSet;
 
-const EVICTED: &str = "the list of decisions was full, and a more important decision needed the room";
+const EVICTED: &str = "the list of decisions was full, and a more important decision took its place";
 
 pub(super) fn events(command: &Command, outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
     if let Outcome::Expired { decisions, allowlist, tokens } = *outcome {

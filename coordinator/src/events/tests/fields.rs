@@ -93,7 +93,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("last_entry", "The number of the last entry of the audit trail that the head covers."),
     ("leader", "The id of the leading coordinator, if there is one."),
     ("learners", "Ids of coordinators that receive the log, but have no vote."),
-    ("lifted_because", "Why it was lifted."),
+    ("lifted_because", "Why it was removed."),
     ("live", "Ids of the coordinators that answer."),
     ("log", "The log: a path, `journal`, or the address of a listener."),
     ("log_index", "The entry of the replicated log. Only replicated events have one."),

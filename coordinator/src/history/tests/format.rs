@@ -22,7 +22,7 @@ fn a_segment_of_format_1_can_always_be_read() {
     let [(7, event), (8, mark)] = records.as_slice() else { panic!("{records:?}") };
     assert_eq!((event.log_index, mark.log_index, mark.event.is_none()), (0, 41, true));
     let event = event.event.as_ref().unwrap();
-    assert_eq!((event.event_type(), event.describe().as_str()), ("lost", "1 events are missing: x"));
+    assert_eq!((event.event_type(), event.describe().as_str()), ("lost", "1 event missing: x"));
     assert_eq!(event.id(), "3.2.5".parse().ok());
 }
 

@@ -136,7 +136,7 @@ fn events_are_described_in_words() {
                 "why": "permission denied", "remedy": "setfacl …" }),
             "web-1: /var/log/nginx/access.log cannot be read (permission denied; setfacl …)",
         ),
-        ("lost", json!({ "what": "local events", "count": 17 }), "17 events are missing: local events"),
+        ("lost", json!({ "what": "local events", "count": 17 }), "17 events missing: local events"),
     ] {
         assert_eq!(record(event_type, netguard).describe(), words);
     }

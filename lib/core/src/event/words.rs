@@ -7,7 +7,7 @@ use super::{
     LostEvent, MembershipEvent, OtherEvent, PersonEvent, ProbeEvent, RefusedEvent, RolloutAction,
     RolloutEvent, StoppedEvent, TokenEvent,
 };
-use crate::{decision::only_at, escape, logs::LogState, time::eve_time};
+use crate::{decision::only_at, escape, logs::LogState, plural::counted, time::eve_time};
 use serde_json::Value;
 use std::fmt::{self, Display, Write as _};
 
@@ -77,7 +77,7 @@ impl Event {
             Self::Expire(event) => describe_expired(event),
             Self::Refused(event) => describe_refused(event),
             Self::Import(event) => format!(
-                "{} new, {} prolonged, {} unchanged, {} refused{}",
+                "{} new, {} extended, {} unchanged, {} refused{}",
                 event.made,
                 event.prolonged,
                 event.unchanged,
@@ -124,10 +124,10 @@ impl Event {
             },
             Self::Feed(event) => {
                 format!(
-                    "{} is {}, {} entries{}",
+                    "{} is {}, {}{}",
                     event.name,
                     event.state,
-                    event.entries,
+                    counted(event.entries, "entry"),
                     Because(&event.problem)
                 )
             }
@@ -135,7 +135,7 @@ impl Event {
             Self::Condition(event) => describe_condition(event),
             Self::LogSource(event) => describe_log_source(event),
             Self::Lost(LostEvent { what, count: Some(count) }) => {
-                format!("{count} events are missing: {what}")
+                format!("{} missing: {what}", counted(*count, "event"))
             }
             Self::Lost(LostEvent { what, count: None }) => format!("events are missing: {what}"),
             Self::Other(event) => describe_fields(event),
@@ -177,7 +177,10 @@ fn describe_expired(event: &ExpireEvent) -> String {
     match event {
         ExpireEvent::Decision(decision) => format!("{decision} has ended"),
         ExpireEvent::Counts { simulated_decisions, allowlist, tokens } => format!(
-            "{simulated_decisions} simulated decisions, {allowlist} allowlist entries, {tokens} join tokens"
+            "{}, {}, {}",
+            counted(*simulated_decisions, "simulated decision"),
+            counted(*allowlist, "allowlist entry"),
+            counted(*tokens, "join token")
         ),
     }
 }
@@ -200,7 +203,7 @@ fn describe_enforced(event: &EnforcedEvent, revision: u64) -> String {
         return format!("{decision} in the kernel of {responder}{took}");
     }
     let more = event.decisions_not_listed.filter(|more| *more > 0);
-    let more = more.map(|more| format!(", with {more} more decisions")).unwrap_or_default();
+    let more = more.map(|more| format!(", with {}", counted(more, "more decision"))).unwrap_or_default();
     format!("{responder}: revision {revision} is in the kernel{more}")
 }
 
@@ -210,8 +213,7 @@ fn describe_stopped(event: &StoppedEvent) -> String {
         let on = if most.host.is_empty() { "" } else { " on " };
         format!(", {} of them{on}{} by decision {}", most.packets, most.host, most.id)
     });
-    let noun = if event.packets == 1 { "packet" } else { "packets" };
-    format!("{} {noun} with {} bytes{}", event.packets, event.bytes, most.unwrap_or_default())
+    format!("{} with {} bytes{}", counted(event.packets, "packet"), event.bytes, most.unwrap_or_default())
 }
 
 fn describe_probe(event: &ProbeEvent) -> String {
@@ -271,7 +273,7 @@ fn describe_allowlist(event: &AllowlistEvent) -> String {
         AllowlistEvent::Added { prefix, reason, .. } => format!("{prefix} added{}", Because(reason)),
         AllowlistEvent::Removed { prefix } => format!("{prefix} removed"),
         AllowlistEvent::NeverBlockSet { owner, entries } => {
-            format!("{entries} entries of coordinator {owner} are never blocked")
+            format!("the never-block list of coordinator {owner} has {}", counted(*entries, "entry"))
         }
     }
 }
@@ -296,11 +298,11 @@ fn describe_agent(event: &AgentEvent) -> String {
             )
         }
         AgentEvent::Pruned { agents } => {
-            format!("{agents} agents removed, whose certificates expired long ago")
+            format!("{} removed, whose certificates expired long ago", counted(*agents, "agent"))
         }
         AgentEvent::EnrolRefused { why, attempts, source, sources, .. } => {
-            let from = source.clone().unwrap_or_else(|| format!("{sources} addresses"));
-            format!("enrolment refused: {why} ({attempts} attempts from {from})")
+            let from = source.clone().unwrap_or_else(|| counted(*sources, "address"));
+            format!("enrolment refused: {why} ({} from {from})", counted(*attempts, "attempt"))
         }
     }
 }
@@ -319,7 +321,7 @@ fn describe_person(event: &PersonEvent) -> String {
         api_token.as_ref().map(|token| format!(" {token}")),
         role.as_ref().map(|role| format!(" as {role}")),
         address.map(|address| format!(" from {address}")),
-        attempts.map(|attempts| format!(", {attempts} attempts")),
+        attempts.map(|attempts| format!(", {}", counted(attempts, "attempt"))),
     ];
     let name = if person.is_empty() { "somebody" } else { person };
     format!("{name} {}{}", action.in_words(), more.into_iter().flatten().collect::<String>())

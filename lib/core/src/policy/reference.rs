@@ -24,7 +24,7 @@ pub fn detection_markdown() -> String {
     let steps: Vec<_> = policy.ttl_ladder_seconds.iter().map(|seconds| short_duration(*seconds)).collect();
     let _ = write!(
         page,
-        " Decisions about a source last {}: one step longer for each repeated offence, and the first step again once \
+        " Escalating decisions about a source last {}: one step longer for each repeated offence, and the first step again once \
          the source has been inactive for as long as the last step. While an attack continues, its decision is \
          extended.\n\n",
         steps.join(", "),
@@ -99,14 +99,14 @@ that anybody could have sent from a forged address leads to a throttle at most.
 
 A flood filter (`shield`) stops only packets that match the flood, and lets the service's other traffic pass. `netguard blocklist` shows its
 signature, as `udp/192.0.2.4:0 (unasked answers from port 53 of 513 bytes and more)`, where port 0 is the whole host. A flood that
-changes gets a further filter, at most four, then one without a signature. A filter is prolonged while the flood reaches half of the
+changes gets a further filter, at most four, then one without a signature. A filter is extended while the flood reaches half of the
 threshold, so that it stays in force when the flood varies; below that it ends with its TTL.
 
 Under `groups:`, `limits:` sets how much each host of a group may get a second, on average over ten seconds: `pps`, `mbps`, `syns`,
 `new_flows`. Traffic beyond a limit is an `anomaly`, and the service that gets at least half of it gets a flood filter, as far as the policy's
 `mode` allows (`kinds.anomaly.mode` takes precedence). Datagrams are distinguished by port and length. Over TCP, SYNs that are never
 completed are answered with SYN cookies. Real clients can open at most 20 new connections a second each, and those that have one keep it,
-whatever its traffic, so a limit that is too low closes no connection. The filter is prolonged while the traffic is above four fifths of
+whatever its traffic, so a limit that is too low closes no connection. The filter is extended while the traffic is above four fifths of
 the limit; below that it ends with its TTL of ten minutes. If no service gets half, or the host requested the traffic itself, it is only
 reported. One packet in sixteen is examined.
 
@@ -157,7 +157,7 @@ fn table_row(page: &mut String, row: &KindRow, threshold: &str, counts: &str, te
         if row.spoofable { "yes" } else { "no" },
         verb(Some(row.verb_proven)),
         verb(row.verb_unproven),
-        row.ttl_seconds.map_or_else(|| "ladder".to_owned(), short_duration),
+        row.ttl_seconds.map_or_else(|| "escalating".to_owned(), short_duration),
     );
 }
 

@@ -81,7 +81,7 @@ impl SharedBlock {
     #[must_use]
     pub fn description(&self) -> String {
         if self.is_revoked {
-            "Revoked: NetGuard's block was lifted".to_owned()
+            "Revoked: NetGuard's block was removed".to_owned()
         } else {
             format!("Blocked by NetGuard until {}", stix_time(self.until))
         }

@@ -170,7 +170,7 @@ fn a_botnet_raises_an_alert_and_customers_who_mistype_do_not() {
         let each = |n: usize| lines(0..answers.len(), |step| bare(n * 120, post, answers[step]));
         summary(&lines(0..250, |n| each(n).replace(SOURCE, &format!("198.18.{n}.1"))))
     };
-    assert!(crowd("POST /xmlrpc.php", &[200]).contains("100 strangers failed at xmlrpc.php"));
+    assert!(crowd("POST /xmlrpc.php", &[200]).contains("100 unknown clients failed at xmlrpc.php"));
     assert!(!crowd("POST /xmlrpc.php", &[200; 5]).contains("botnet"), "they are blocked");
     assert!(!crowd("POST /wp-login.php", &[200, 302]).contains("botnet"));
 }

@@ -21,7 +21,7 @@ const STEPS: &[Step] = &[
     ("expect&what=192.0.2.7&host=host-1", &[], "Expect 192.0.2.7 on host-1", "marked 192.0.2.7 for host-1 as expected"),
     ("unexpect&what=192.0.2.7&host=host-1", &[], "No longer expect 192.0.2.7", "removed the mark as expected from 192.0.2.7"),
     ("silence&what=web_scan", &[("host", "host-1")], "Notify nobody of", "silenced the alerts with kind web_scan, host host-1 for 1h"),
-    ("unsilence&what=1", &[], "Notify people again", "ended silence 1"),
+    ("unsilence&what=1", &[], "Notify users again", "ended silence 1"),
     ("add-feed", &[("what", "own"), ("list", "45.33.1.1")], "Add the feed own", "set the feed own"),
     ("set-feed&what=own", &[("confidence", "60")], "Change the feed own", "set the feed own"),
     ("disable-feed&what=own", &[], "Disable the feed own", "disabled the feed own"),

@@ -80,10 +80,8 @@ pub(super) async fn check(desk: &Desk<'_>, detected: Ipv4Addr, seed: u64) -> any
                 expected.extend(own.into_iter().chain([new("throttle", "", now + seconds)]));
             }
             "prolong" => {
-                let words = (
-                    format!("Keep {target} blocked for 30 days"),
-                    format!("prolonged the block of {target}"),
-                );
+                let words =
+                    (format!("Keep {target} blocked for 30 days"), format!("extended the block of {target}"));
                 desk.make(&query, &[("ttl", "30d"), chosen[2]], (&words.0, &words.1)).await?;
                 expected
                     .extend(own.into_iter().map(|it| Held { end_us: (now + 30 * 86_400) * 1_000_000, ..it }));

@@ -159,7 +159,7 @@ pub(super) const VALKEY: &[FieldMeaning] = &[
         "netguard:shared:STATE:TARGET",
         "The decisions of all installations, while several have one on this target.",
     ),
-    ("netguard:shielded:TARGET", "The decision that shields a service."),
+    ("netguard:shielded:TARGET", "The flood filter of a service."),
     ("netguard:throttled:TARGET", "The decision that throttles an address or a prefix."),
 ];
 

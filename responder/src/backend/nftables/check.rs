@@ -61,7 +61,7 @@ pub async fn check(nftables: &mut Nftables) -> Vec<Finding> {
         "SYN cookies",
         false,
         kernel::syn_cookies().map(|on| {
-            let state = if on { "on" } else { "off: switched on with the first shield" };
+            let state = if on { "on" } else { "off: switched on with the first flood filter" };
             format!("{state}, for shielded services of this host")
         }),
     );
