@@ -234,7 +234,7 @@ fn built_in_kinds_are_judged_alike_with_and_without_packs() {
 #[test]
 fn a_pack_is_described_in_the_form_of_the_reference() {
     let page = pack_markdown(&large_pack());
-    let row = "| `acme/bad-bot` | requests of a bad bot | 5 in 60 s | - | 80 | - | yes | block | throttle | ladder | \
+    let row = "| `acme/bad-bot` | requests of a bad bot | 5 in 60 s | - | 80 | - | yes | block | throttle | escalating | \
                [T1595.002](https://attack.mitre.org/techniques/T1595/002/) |\n";
     assert!(page.contains(row) && page.lines().count() > 2 * MAX_RULES);
     assert!(page.contains("\n## acme/bad-bot\n\nA client names itself as a bot that ignores robots.txt.\n"));
