@@ -15,6 +15,7 @@ use std::{
         atomic::{AtomicU64, Ordering},
     },
 };
+use tokio::sync::OwnedSemaphorePermit;
 use tokio_util::sync::CancellationToken;
 
 /// The reason for the drop counter when connections with certificates leave only the reserve.
@@ -100,8 +101,14 @@ impl ConnectionSlots {
             address.all += 1;
             address.unknown.insert(turn, closed.clone());
         });
-        let slot =
-            ConnectionSlot { slots: self.clone(), address: key, identity: None, turn: turn.into(), closed };
+        let slot = ConnectionSlot {
+            slots: self.clone(),
+            address: key,
+            identity: None,
+            turn: turn.into(),
+            closed,
+            unknown_socket: None,
+        };
         Ok(Admission { slot, replaced_because: full.map(|(reason, _)| reason) })
     }
 }
@@ -168,6 +175,8 @@ pub(super) struct ConnectionSlot {
     identity: Option<Arc<str>>,
     turn: AtomicU64,
     closed: CancellationToken,
+    /// Held until the connection has presented a certificate, or its socket is closed.
+    pub(super) unknown_socket: Option<OwnedSemaphorePermit>,
 }
 
 impl ConnectionSlot {
@@ -216,6 +225,7 @@ impl ConnectionSlot {
         if connections.change(self.address, |address| address.unknown.remove(&turn)).is_none() {
             return false;
         }
+        self.unknown_socket = None;
         let identity: Arc<str> = identity.into();
         let same_identity = connections.identities.entry(identity.clone()).or_default();
         same_identity.insert(turn, self.closed.clone());
