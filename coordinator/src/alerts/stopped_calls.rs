@@ -94,7 +94,8 @@ mod tests {
 
     /// Returns whether a stopped packet raises the alert, or `None` if it is no new sign.
     fn stop(ledger: &mut Ledger, second: u64) -> Option<bool> {
-        let entries = vec![StoppedEntry { id: BLOCK, host: "web-1".into(), packets: 1, bytes: 60 }];
+        let entries =
+            vec![StoppedEntry { id: BLOCK, host: "web-1".into(), packets: 1, ..StoppedEntry::default() }];
         let event = Event::Stopped(StoppedEvent { packets: 1, bytes: 60, entries, imported_not_listed: 0 });
         let command =
             commands(&EventRecord::new(at(second), EventContext::default(), event), ledger).pop()?;

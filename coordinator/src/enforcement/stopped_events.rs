@@ -3,7 +3,7 @@
 use super::agents::Increase;
 use crate::events::EventHub;
 use netguard_core::{
-    decision::{DecisionId, Origin, Ports},
+    decision::{DecisionId, Origin, Ports, Target},
     event::{StoppedEntry, StoppedEvent},
 };
 use netguard_ledger::Ledger;
@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 const INTERVAL: Duration = Duration::from_secs(60);
 /// How long the first packets after a quiet minute wait for the reports of further responders.
 const GATHERING: Duration = Duration::from_secs(1);
-/// The most entries of an event, which take about 12 KiB.
+/// The most entries of an event, which take about 15 KiB.
 const MAX_ENTRIES: usize = 128;
 /// The most pairs of a decision and a host that wait for the next event. Further ones are only in its total.
 const MAX_PENDING: usize = 65_536;
@@ -45,6 +45,8 @@ struct Pending {
 /// What an event has to know about a decision.
 #[derive(Debug, Clone, Copy, Default)]
 struct Class {
+    /// `None` if the decision has ended.
+    target: Option<Target>,
     is_imported: bool,
     /// Its packets are a sign that the host is compromised, however few they are.
     is_outgoing: bool,
@@ -81,7 +83,8 @@ impl StoppedEvents {
                 let is_outgoing = decision.is_some_and(|it| it.target.ports() == Some(Ports::Outgoing));
                 // An event has no room for the pairs of thousands of hosts and their decisions.
                 let host = if is_large && !is_outgoing { "" } else { host };
-                self.pending().add(host, stopped, Class { is_imported, is_outgoing });
+                let target = decision.map(|it| it.target);
+                self.pending().add(host, stopped, Class { target, is_imported, is_outgoing });
                 self.added.notify_one();
             }
         }
@@ -135,8 +138,9 @@ impl Pending {
         let imported_not_listed = imported
             .map(|(_, (traffic, _))| traffic.packets)
             .fold(self.imported.packets, u64::saturating_add);
-        let entries = all.into_iter().map(|((id, host), (Traffic { packets, bytes }, _))| StoppedEntry {
+        let entries = all.into_iter().map(|((id, host), (Traffic { packets, bytes }, class))| StoppedEntry {
             id,
+            target: class.target.map(|target| target.to_string()).unwrap_or_default(),
             host,
             packets,
             bytes,
@@ -183,7 +187,7 @@ mod tests {
     fn a_single_outgoing_packet_is_listed_beside_many_attacks() {
         let mut pending = Pending::default();
         (2..=200).for_each(|number| pending.add("", &stopped(number, number), Class::default()));
-        pending.add("web-1", &stopped(1, 1), Class { is_outgoing: true, is_imported: true });
+        pending.add("web-1", &stopped(1, 1), Class { target: None, is_outgoing: true, is_imported: true });
         assert_eq!(pending.into_event().entries[0].host, "web-1");
     }
 
@@ -194,7 +198,7 @@ mod tests {
             pending.add(
                 "web-1",
                 &stopped(number, number),
-                Class { is_imported: number % 2 == 0, is_outgoing: false },
+                Class { is_imported: number % 2 == 0, ..Class::default() },
             )
         });
         let event = pending.into_event();

@@ -93,7 +93,7 @@ impl Made {
             id: DecisionId(self.id.into()),
             host: "web-1".into(),
             packets: self.packets,
-            bytes: 0,
+            ..StoppedEntry::default()
         };
         Event::Stopped(StoppedEvent {
             packets: self.packets,

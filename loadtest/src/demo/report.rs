@@ -53,7 +53,7 @@ pub(super) fn table(outcome: &Outcome) -> String {
     let mut table = Table::new();
     table.load_style(UTF8_FULL_CONDENSED).set_header([
         "attack",
-        "verb",
+        "decision",
         "first packet → decision",
         "decision → kernel rule (min / median / max)",
         "hosts",
@@ -66,7 +66,7 @@ pub(super) fn table(outcome: &Outcome) -> String {
         });
         table.add_row([
             format!("{} ({}) from {}", attack.name, attack.tool, attack.source),
-            attack.verb.unwrap_or("none").to_owned(),
+            in_words(attack.verb).to_owned(),
             decided,
             enforced,
             format!("{}/{}", attack.hosts_enforced, outcome.hosts),
@@ -79,6 +79,15 @@ pub(super) fn table(outcome: &Outcome) -> String {
         outcome.innocent.failed,
         if outcome.leader_killed { "yes" } else { "no" },
     )
+}
+
+/// Returns the usual term for the verb of a decision.
+pub(super) fn in_words(verb: Option<&'static str>) -> &'static str {
+    match verb {
+        Some("shield") => "flood filter",
+        Some("throttle") => "rate limit",
+        other => other.unwrap_or("none"),
+    }
 }
 
 fn packets_after(attack: &AttackOutcome) -> String {

@@ -155,7 +155,8 @@ impl Past {
             let host =
                 decision.sensors.first().cloned().unwrap_or_else(|| host_name(self.random.below(HOSTS)));
             let packets = 1 + self.random.number() % most;
-            entries.push(StoppedEntry { id: decision.id, host, packets, bytes: packets * 60 });
+            let target = decision.target.to_string();
+            entries.push(StoppedEntry { id: decision.id, target, host, packets, bytes: packets * 60 });
         }
         let packets: u64 = entries.iter().map(|entry| entry.packets).sum();
         if packets > 0 {

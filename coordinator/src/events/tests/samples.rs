@@ -458,7 +458,13 @@ fn emit_local_events(hub: &EventHub) {
     emit_enforced_revisions(hub);
     emit_problems_of_a_responder(hub, &made);
     let (packets, bytes) = (180, 10_800);
-    let entries = vec![StoppedEntry { id: made.id, host: "web-1".into(), packets, bytes }];
+    let entries = vec![StoppedEntry {
+        id: made.id,
+        target: made.target.to_string(),
+        host: "web-1".into(),
+        packets,
+        bytes,
+    }];
     hub.emit_stopped(StoppedEvent { packets, bytes, entries, imported_not_listed: 0 });
     hub.emit(Event::HostSummary(HostSummaryEvent {
         summary_of: "condition".into(),

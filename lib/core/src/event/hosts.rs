@@ -65,6 +65,9 @@ pub struct StoppedEvent {
 pub struct StoppedEntry {
     #[serde(with = "as_text")]
     pub id: DecisionId,
+    /// What the decision applies to. Empty if it had already ended.
+    #[serde(default)]
+    pub target: String,
     /// Empty in a large fleet, where the entry is the sum of all hosts of the coordinator.
     pub host: String,
     pub packets: u64,
@@ -74,7 +77,7 @@ pub struct StoppedEntry {
 
 impl Default for StoppedEntry {
     fn default() -> Self {
-        Self { id: DecisionId(0), host: String::new(), packets: 0, bytes: 0 }
+        Self { id: DecisionId(0), target: String::new(), host: String::new(), packets: 0, bytes: 0 }
     }
 }
 

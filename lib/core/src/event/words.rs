@@ -7,7 +7,9 @@ use super::{
     LostEvent, MembershipEvent, OtherEvent, PersonEvent, ProbeEvent, RefusedEvent, RolloutAction,
     RolloutEvent, StoppedEvent, TokenEvent,
 };
-use crate::{decision::only_at, escape, logs::LogState, plural::counted, time::eve_time};
+use crate::{
+    decision::only_at, escape, identity::with_short_names, logs::LogState, plural::counted, time::eve_time,
+};
 use serde_json::Value;
 use std::fmt::{self, Display, Write as _};
 
@@ -25,7 +27,8 @@ impl EventRecord {
     /// Returns the event as one line, as it is shown while it happens: time of day, type and description.
     #[must_use]
     pub fn line(&self) -> String {
-        let line = format!("{} {:<13} {}", self.time_of_day(), self.event.event_type(), self.describe());
+        let description = with_short_names(&self.describe());
+        let line = format!("{} {:<13} {description}", self.time_of_day(), self.event.event_type());
         escape::into_one_line(line)
     }
 
@@ -211,7 +214,11 @@ fn describe_stopped(event: &StoppedEvent) -> String {
     let most = event.entries.iter().max_by_key(|entry| entry.packets);
     let most = most.map(|most| {
         let on = if most.host.is_empty() { "" } else { " on " };
-        format!(", {} of them{on}{} by decision {}", most.packets, most.host, most.id)
+        let decision = match most.target.as_str() {
+            "" => format!("decision {}", most.id),
+            target => format!("the decision about {target}"),
+        };
+        format!(", {} of them{on}{} by {decision}", most.packets, most.host)
     });
     format!("{} with {} bytes{}", counted(event.packets, "packet"), event.bytes, most.unwrap_or_default())
 }

@@ -1,7 +1,7 @@
 //! Waits for the response of the cluster to an attack, and prints it.
 
 use super::{Attack, Demonstration, STOP_DEADLINE};
-use crate::{figures::milliseconds, fleet::POLL_INTERVAL, world::tap::Tap};
+use crate::{demo::report::in_words, figures::milliseconds, fleet::POLL_INTERVAL, world::tap::Tap};
 use anyhow::Context;
 use netguard_core::{decision::Verb, time::Timestamp};
 use netguard_proto::v1;
@@ -72,7 +72,7 @@ impl Demonstration<'_> {
         let after = tap
             .first_packet()
             .map_or(0.0, |first| milliseconds(first, Timestamp::from_micros(decision.created_at)));
-        let verb = verb_of(decision.verb()).map_or("nothing", Verb::name);
+        let verb = in_words(verb_of(decision.verb()).map(Verb::name));
         let simulated = if decision.simulated { " (simulated)" } else { "" };
         self.print(&format!(
             "DECISION {after:.0} ms after the first packet: {verb}{simulated}: {} (seen by {})",
