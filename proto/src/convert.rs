@@ -34,7 +34,7 @@ mod rollout;
 mod scalar;
 mod sign;
 
-pub use agent::AgentStatus;
+pub use agent::{AgentStatus, ip_of};
 pub use agent_event::{AgentEvent, MAX_EVENTS};
 pub use alerts::{
     message_severity, read_alert_sent, read_sent_message, write_alert_sent, write_sent_message,

@@ -96,7 +96,7 @@ pub use report::{ImportedList, Ranked, Report, Step, Tally};
 pub use rollouts::{CanaryReport, Rollout, Rollouts};
 pub use service_list::{ServiceOnHost, Services};
 pub use services::{HostService, ListeningService};
-pub use status::{Coordinator, Coordinators, HostLog, Status};
+pub use status::{Coordinator, Coordinators, HostLog, LIST_PODS, Status};
 pub use tokens::{NewToken, Token, Tokens};
 
 pub use netguard_core::decision::SHORT_ID_DIGITS;

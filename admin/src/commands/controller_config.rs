@@ -9,8 +9,9 @@ use crate::{
 use netguard_access::{Controller, ForwardAuthService, Installation};
 use serde::Serialize;
 
-const NO_SERVICE: &str = "the fleet's authority certifies no Service for ingress controllers: in NetGuard's Helm chart, \
-    set responder.forwardAuth.enabled=true, and leave responder.forwardAuth.tlsSecret empty";
+const NO_SERVICE: &str = "forward authentication is off, or uses your own certificate: in NetGuard's Helm chart, \
+    set responder.forwardAuth.enabled=true, and leave responder.forwardAuth.tlsSecret empty. If you just have, wait until \
+    all coordinators have restarted";
 const NO_FRONT: &str = "If a CDN or load balancer names its clients in X-Forwarded-For, list it in the policy's \
     `trusted.fronts`. Otherwise it counts as the client.";
 

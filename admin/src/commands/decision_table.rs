@@ -8,6 +8,7 @@ use crate::{
 use netguard_proto::json::{Decision, SHORT_ID_DIGITS, WriteResult};
 
 const DECISION_COLUMNS: [&str; 8] = ["TARGET", "VERB", "STATE", "LEFT", "ORIGIN", "KINDS", "ID", "REASON"];
+const UNBLOCKED: &str = "unblocked";
 
 /// Returns the reason, with the number of further ones.
 fn reasons(decision: &Decision) -> String {
@@ -26,14 +27,15 @@ fn state(decision: &Decision) -> &'static str {
 }
 
 fn row(decision: &Decision, state: &str, now: u64) -> [String; 8] {
+    let id = &decision.id;
     [
         decision.target_text(),
         decision.verb.to_owned(),
         state.to_owned(),
-        time_left(decision.expires_at_us, now),
+        if state == UNBLOCKED { "-".to_owned() } else { time_left(decision.expires_at_us, now) },
         decision.origin.to_owned(),
         decision.kinds.join(","),
-        decision.id.clone(),
+        id.get(id.len().saturating_sub(SHORT_ID_DIGITS)..).unwrap_or(id).to_owned(),
         reasons(decision),
     ]
 }
@@ -46,7 +48,6 @@ pub(super) fn decisions_table(columns: &mut Columns, decisions: &[Decision], now
     let rows = decisions.into_iter().map(|decision| {
         let [target, verb, state, left, rest @ ..] = row(decision, state(decision), now);
         let [origin, kinds, id, reason] = rest;
-        let id = id.get(id.len().saturating_sub(SHORT_ID_DIGITS)..).unwrap_or(&id).to_owned();
         let (packets, bytes) = (decision.packets.to_string(), decision.bytes.to_string());
         [target, verb, state, left, packets, bytes, origin, kinds, id, reason]
     });
@@ -92,7 +93,7 @@ impl View for WriteResult {
             return outcome;
         }
         let rows = self.decisions.iter().map(|decision| {
-            let state = if self.lifted { "unblocked" } else { state(decision) };
+            let state = if self.lifted { UNBLOCKED } else { state(decision) };
             row(decision, state, now)
         });
         format!("{outcome}\n{}", table(DECISION_COLUMNS, rows))

@@ -20,7 +20,7 @@ use crate::{
     untrusted::text,
 };
 use maud::{Html, html};
-use netguard_core::alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED};
+use netguard_core::alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED};
 use netguard_proto::{
     convert::AgentStatus,
     hosts::Row,
@@ -301,6 +301,7 @@ fn rules(host: &Host<'_>, revision: u64) -> Html {
             Some(agent) if agent.conditions.iter().any(|name| name == FIREWALL_BYPASSED) => span.warning { "may be bypassed" },
             Some(agent) if !agent.connected => span.quiet { "not known" },
             Some(agent) if agent.conditions.iter().any(|name| name == ENFORCEMENT_STOPPED) => span.bad { "switched off" },
+            Some(agent) if agent.conditions.iter().any(|name| name == IDENTITY_COPIED) => span.warning { "late, since it is cloned" },
             Some(agent) if gap(agent) == Some(Gap::NotEffective) => span.warning { "not all in force" },
             Some(agent) if agent.effective_revision >= revision => "all in force",
             Some(_) => span.warning { "not up to date" },

@@ -33,7 +33,7 @@ pub(crate) fn services_tile(counts: ServiceCounts) -> Tile<'static> {
         value: share(counts),
         note: html! {
             @if counts.total() == 0 { "none is known" }
-            @else if counts.protected == counts.total() { "all with logins or requests" }
+            @else if counts.protected == counts.total() { "every service that has logins or requests" }
             @else { (others(counts)) }
         },
         href: "/ui/hosts".to_owned(),

@@ -10,8 +10,10 @@ use netguard_core::{
     policy::{HostGroup, KINDS, Mode, Policy},
 };
 use netguard_ledger::Ledger;
-use netguard_proto::{convert::AgentStatus, v1::Obstacle};
-use std::net::{IpAddr, SocketAddr};
+use netguard_proto::{
+    convert::{AgentStatus, ip_of},
+    v1::Obstacle,
+};
 
 /// The backend of a responder that only pretends to block.
 const DRY_RUN: &str = "memory";
@@ -46,7 +48,7 @@ impl<'a> Obstacles<'a> {
         sensor: Option<&AgentStatus>,
         responder: Option<&AgentStatus>,
     ) -> Vec<Obstacle> {
-        let address = sensor.and_then(address_of);
+        let address = sensor.and_then(|sensor| ip_of(&sensor.address));
         let is_member = |group: &HostGroup| {
             group.members.names.contains(name) || address.is_some_and(|address| group.contains(address))
         };
@@ -55,10 +57,6 @@ impl<'a> Obstacles<'a> {
         let found = [of_sensor(sensor), of_responder(responder), of_mode.clone()];
         self.of_cluster.iter().cloned().chain(found.into_iter().flatten()).collect()
     }
-}
-
-fn address_of(agent: &AgentStatus) -> Option<IpAddr> {
-    agent.address.parse().ok().or_else(|| Some(agent.address.parse::<SocketAddr>().ok()?.ip()))
 }
 
 fn remedy_for(problem: &str) -> &'static str {
@@ -99,7 +97,7 @@ fn of_mode(policy: &Policy, group: Option<&HostGroup>) -> Option<Obstacle> {
     let name = mode.name();
     if mode == policy.mode {
         let why = format!("the mode `{name}` blocks no attacker");
-        return Some(Obstacle::new(state, &why, "run `sudo netguard enforce`"));
+        return Some(Obstacle::new(state, &why, "run `netguard enforce`"));
     }
     let why = format!("the policy gives password guessing the mode `{name}` on its host");
     Some(Obstacle::new(state, &why, "correct `kinds.brute_force`, or the host's group, in the policy"))

@@ -20,7 +20,9 @@ use netguard_cluster::{
     raft::{ClockDifferences, ClusterView},
     wall_clock,
 };
-use netguard_core::{identity::Role, policy::Mode, shard::NodeId, time::Timestamp};
+use netguard_core::{
+    alert::DOUBTS_ABOUT_RULES, identity::Role, policy::Mode, shard::NodeId, time::Timestamp,
+};
 use netguard_ledger::Ledger;
 use netguard_proto::{
     convert::{AgentStatus, Condition},
@@ -72,6 +74,7 @@ impl Service {
         logs.truncate(MAX_GROUPS);
         services.truncate(MAX_GROUPS);
 
+        let on_kubernetes = shared.pipeline.cluster_map().borrow().nodes().next().is_some();
         let clocks = shared.consensus.clock_differences();
         let simulated = ledger.simulated_count();
         let counts = Counts::of(
@@ -127,11 +130,12 @@ impl Service {
             limits: Some(SafetyLimits { decisions_per_minute: ledger.decision_limit() }),
             collects_no_signs: !ledger.collects_signs(),
             cluster_version: ledger.version().into(),
-            absent: attention::absent(&ledger, &fleet, wall_clock::now())
+            absent: attention::absent(&ledger, &fleet, on_kubernetes, wall_clock::now())
                 .into_iter()
                 .map(Into::into)
                 .collect(),
             critical_alerts: attention::critical_alerts(&ledger, wall_clock::now()),
+            on_kubernetes,
             backup_warning: shared.backups.warning(),
             memory_budget: shared.pipeline.budget.memory.map_or(0, |size| size.0),
             disk_budget: shared.pipeline.budget.disk.map_or(0, |size| size.0),
@@ -221,7 +225,7 @@ impl Counts {
             }
             let works = agent.role == Role::Responder.name()
                 && agent.not_effective.is_empty()
-                && !agent.conditions.iter().any(|name| name == netguard_core::alert::ENFORCEMENT_STOPPED);
+                && !agent.conditions.iter().any(|name| DOUBTS_ABOUT_RULES.contains(&name.as_str()));
             if works && member.revision >= ledger.revision() {
                 counts.effective += 1;
             } else if works {

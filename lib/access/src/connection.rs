@@ -22,7 +22,7 @@ impl Connection {
     /// The name that stands for any site of a host.
     pub const ANY_SITE: &str = "*";
     /// What people need to know about that row, so that they do not read it as "all".
-    pub const ANY_SITE_NOTE: &str = "`any` is connected as soon as one proxy of its host queries NetGuard. To check a \
+    pub const ANY_SITE_NOTE: &str = "The site `any` only means that some proxy on that host queries NetGuard. To check a \
         site that has no row, open `/.well-known/netguard` on it.";
     /// Most sites in the report of a host.
     pub const MAX_SITES: usize = 2 * netguard_core::policy::MAX_SITES;

@@ -36,8 +36,9 @@ pub use concern::Concern;
 pub use due::{DueMessage, Schedule, due};
 pub use headline::{Headline, capitalised};
 pub use problem::{
-    ACTIVITY_TO_REVIEW, AGENT_GONE, DECISIONS_WITHHELD, ENFORCEMENT_STOPPED, FIREWALL_BYPASSED,
-    FIREWALL_CHANGED, IDENTITY_COPIED, IDENTITY_MOVED, NOT_EFFECTIVE, Problem, is_known_kind,
+    ACTIVITY_TO_REVIEW, AGENT_GONE, DECISIONS_WITHHELD, DOUBTS_ABOUT_RULES, ENFORCEMENT_STOPPED,
+    FIREWALL_BYPASSED, FIREWALL_CHANGED, IDENTITY_COPIED, IDENTITY_MOVED, NOT_EFFECTIVE, Problem,
+    is_known_kind,
 };
 pub use route::Route;
 pub use sent::{

@@ -392,8 +392,10 @@ impl fmt::Display for Explanation {
 impl fmt::Display for LoggedLines {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { subject, sensor, summary, ago, support } = self;
-        let LogSummary { log, rule, lines, .. } = summary;
+        let LogSummary { log, rule, lines, workload, .. } = summary;
         let lines = counted(*lines, "line");
+        // The path of a container's log has only its id.
+        let log = if workload.is_empty() { log } else { workload };
         write!(f, "{subject}: {lines} of {log} on {sensor}, the last {} ago: {rule}", rounded(*ago))?;
         if let Some((points, needed)) = support {
             write!(f, " (worth {points} points at most, a decision needs {needed})")?;

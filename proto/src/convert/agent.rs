@@ -6,7 +6,10 @@ use netguard_core::{
     content::UsedContent, identity::Role, logs::LogStatus, rollout::CanaryReport, shard::NodeId,
     time::Timestamp,
 };
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, SocketAddr},
+};
 
 /// What a cluster knows about a sensor, a responder or a bouncer. A time of 0 is not known.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -69,6 +72,12 @@ pub struct AgentStatus {
     pub probe: Option<Probe>,
     pub canary_reports: Vec<CanaryReport>,
     pub known_peers: Option<KnownPeersReport>,
+}
+
+/// Returns the IP address in [`AgentStatus::address`], which may have a port.
+#[must_use]
+pub fn ip_of(address: &str) -> Option<IpAddr> {
+    address.parse().ok().or_else(|| Some(address.parse::<SocketAddr>().ok()?.ip()))
 }
 
 impl From<AgentStatus> for v1::Agent {

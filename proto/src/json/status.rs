@@ -188,15 +188,19 @@ impl From<v1::Status> for Status {
     }
 }
 
+/// The command that shows the state of NetGuard's pods.
+pub const LIST_PODS: &str = "kubectl get pods -A -o wide -l app.kubernetes.io/name=netguard";
+
 /// The name of the cluster that `netguard run` creates on a single host. It enrols the agents by itself.
 const SINGLE_HOST: &str = "standalone";
 
 /// Lists what is worth knowing although it is no problem.
 fn find_notices(status: &v1::Status) -> Vec<String> {
     let remedy = match status.settings_file.as_str() {
-        "" => {
-            "add one in the console under Alerts, or run `netguard init --mail ADDRESS`. With Helm, set `relay.alerts`"
+        _ if status.on_kubernetes => {
+            "add one in the console under Alerts, or to the chart's value `relay.alerts`"
         }
+        "" => "add one in the console under Alerts, or run `netguard init --mail ADDRESS`",
         file => {
             &format!("add one in the console under Alerts, or to `alerts` in {file} and restart netguard")
         }
@@ -254,15 +258,17 @@ fn find_coordinator_problems(status: &v1::Status) -> Vec<String> {
     }
     let down = status.coordinators.iter().filter(|coordinator| !coordinator.live);
     let down: Vec<String> = down.map(|coordinator| title(coordinator.id, &coordinator.host)).collect();
-    if let [id] = down.as_slice() {
-        found.push(format!(
-            "coordinator {id} is down: run `systemctl status netguard-coordinator` on its host"
-        ));
-    } else if !down.is_empty() {
+    if !down.is_empty() {
         let ids = down.join(", ");
-        found.push(format!(
-            "coordinators {ids} are down: run `systemctl status netguard-coordinator` on their hosts"
-        ));
+        let (subject, hosts) = match down.len() {
+            1 => (format!("coordinator {ids} is"), "its host"),
+            _ => (format!("coordinators {ids} are"), "their hosts"),
+        };
+        found.push(if status.on_kubernetes {
+            format!("{subject} down or restarting: see `{LIST_PODS}`")
+        } else {
+            format!("{subject} down: run `systemctl status netguard-coordinator` on {hosts}")
+        });
     }
     for coordinator in status.coordinators.iter().filter(|coordinator| coordinator.clock_off) {
         let (id, seconds) = (coordinator.id, coordinator.clock_ahead_ms.unsigned_abs() / 1_000);
@@ -412,6 +418,20 @@ mod tests {
         };
         assert_eq!(problems(2), [""; 0]);
         assert!(problems(1)[0].starts_with("1 of 3 responders do not enforce"));
+    }
+
+    #[test]
+    fn remedies_on_kubernetes_name_pods_and_values() {
+        let down = v1::Coordinator { id: 2, host: "netguard-2".to_owned(), ..v1::Coordinator::default() };
+        let status = Status::from(v1::Status {
+            on_kubernetes: true,
+            no_alert_channel: true,
+            leader: 1,
+            coordinators: vec![down],
+            ..v1::Status::default()
+        });
+        assert!(status.attention[0].contains("(netguard-2) is down or restarting: see `kubectl get pods"));
+        assert!(status.notices[0].ends_with("`relay.alerts`"), "{:?}", status.notices);
     }
 
     #[test]

@@ -95,7 +95,9 @@ impl Init {
             let link = admin.sign_in_link(&url, self.sign_in.as_deref()).await?;
             text += &match &link {
                 Some(link) => format!("\n\nThis link signs you in to the web console once:\n  {link}"),
-                None => format!("\n\nThe web console is at {url}; --sign-in NAME prints a link to it."),
+                None => format!(
+                    "\n\nThe web console is at {url}. `sudo netguard sign-in NAME` prints a link that signs you in."
+                ),
             };
             if console.listen.ip().is_loopback() && console.public_url.is_none() {
                 let (listen, host) = (console.listen, agents.host());

@@ -133,7 +133,7 @@ impl Host {
                 format!("this machine is a copy of {name}, and needs an identity of its own. You can choose another name")
             }
             State::Copied { is_the_copy: false } => {
-                format!("two machines have the identity of {name}. Run `netguard status` on the other one too")
+                format!("two machines have the identity of {name}.\nIf this one is the original, it needs nothing: run `netguard status` on the other one")
             }
             State::Reverted { why, .. } => format!("the coordinator does not start, since {why}"),
             State::Damaged { part: Damaged::Data, why, others: Others::None } => {

@@ -119,7 +119,7 @@ async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyh
         // Only the files can show this, since that site has had no visitor.
         let services = host.wait_for(&["services"], "calm.example  connected", true).await?;
         assert!(services.contains("shop.example  connected"), "{services}");
-        assert!(services.contains("as soon as one proxy"), "{services}");
+        assert!(services.contains("some proxy on that host"), "{services}");
         host.wait_for(&["status"], "websites", false).await?;
         assert!(!std::fs::read_to_string(&hook)?.contains("_by_lua_block"));
 

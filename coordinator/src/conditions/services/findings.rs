@@ -6,7 +6,7 @@
 
 use super::facts::{Facts, pod_logs};
 use netguard_core::{identity::Role, net::is_public};
-use netguard_kubernetes::{AccessLog, Ingress, Patch, TRUST_LABEL};
+use netguard_kubernetes::{AccessLog, Ingress, ObjectName, Patch, TRUST_LABEL};
 use netguard_proto::v1::{LogState, PodLogs};
 use serde_json::{Value, json};
 use std::{collections::BTreeSet, net::IpAddr};
@@ -15,6 +15,7 @@ pub(super) const NO_LOG: &str = "service.no_log";
 pub(super) const HIDES_CLIENTS: &str = "service.hides_clients";
 const BALANCER: &str = "service.balancer";
 const NOT_ENFORCING: &str = "service.not_enforcing";
+const SEND_PROXY_PROTOCOL: &str = "let the load balancer send the PROXY protocol, and apply these values at the same time, unless you already have";
 /// The most balancers in a remedy.
 const MAX_BALANCERS: usize = 16;
 
@@ -131,10 +132,18 @@ impl Facts<'_> {
         let why = "`externalTrafficPolicy: Cluster` replaces the address of each client by that of a node, so nobody \
                    is blocked for attacks in its log";
         let remedy = "set `externalTrafficPolicy: Local`, with which only the nodes that run its pods answer";
+        let ObjectName { namespace, name } = &self.service.name;
+        let remedy = match self.service.ingress {
+            Some(_) => remedy.to_owned(),
+            None => {
+                let patch = json!({"spec": {"externalTrafficPolicy": "Local"}});
+                format!("{remedy}: `kubectl patch service -n {namespace} {name} -p '{patch}'`")
+            }
+        };
         let remedy = if shows_clients {
             format!("{remedy}. If its pods still see their clients, restart them, so that new logs show that")
         } else {
-            remedy.to_owned()
+            remedy
         };
         Some(Finding::new(HIDES_CLIENTS, why, remedy, self.prerequisites()))
     }
@@ -209,11 +218,9 @@ impl Facts<'_> {
         };
         let name = ingress.controller().name;
         let how = if ingress.controller().requires_proxy_protocol {
-            format!(
-                "make it send the PROXY protocol as you apply these values: {name} then refuses all other connections"
-            )
+            format!("{SEND_PROXY_PROTOCOL}. With them, {name} refuses all other connections")
         } else {
-            "make it send the PROXY protocol as you apply these values".to_owned()
+            SEND_PROXY_PROTOCOL.to_owned()
         };
         let mut patches = self.prerequisites();
         patches.extend(ingress.proxy_protocol(&balancers));
@@ -251,7 +258,8 @@ impl Facts<'_> {
         (self.names_proxied_clients() && !is_enforced).then(|| {
             let why =
                 "blocked clients still reach it through its load balancer, since it does not query NetGuard";
-            let remedy = "turn on forward authentication, and apply what `netguard proxy-config` prints";
+            let remedy = "turn on forward authentication with these values, unless it is on. Once NetGuard's pods have \
+                          restarted, follow `netguard proxy-config traefik --kubernetes`, which also takes `envoy-gateway` and `istio`";
             let values = own_values(json!({"responder": {"forwardAuth": {"enabled": true}}}));
             Finding::new(NOT_ENFORCING, why, remedy, vec![values])
         })

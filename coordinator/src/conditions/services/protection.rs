@@ -118,7 +118,10 @@ impl Assessment {
             Self::of_tls_ports(facts)
                 .unwrap_or_else(|| Self::new(Protection::Protected, "its log names its clients"))
         } else if facts.any_log(|log| log.names_inside && !log.trusted) {
-            Self::new(Protection::NotYetSeen, "its log has named only inside addresses, which are not judged")
+            Self::new(
+                Protection::NotYetSeen,
+                "its log has named no public client yet, and inside addresses are not judged",
+            )
         } else {
             Self::new(Protection::NotYetSeen, "no line has named a client yet")
         }

@@ -63,7 +63,7 @@ impl Agents {
         if role == Role::Responder {
             agent.stopped.add_to(&self.stopped);
         }
-        agent.processes.record(arriving.process, agent.last_seen);
+        agent.processes.record(arriving.process, [&arriving.address, &agent.address], agent.last_seen);
         agent.version = arriving.version;
         agent.address = arriving.address;
         agent.backend = arriving.backend;

@@ -4,7 +4,7 @@ use netguard_core::{
     alert::{IDENTITY_COPIED, Problem},
     time::Timestamp,
 };
-use netguard_proto::convert::{AgentStatus, Condition};
+use netguard_proto::convert::{AgentStatus, Condition, ip_of};
 use std::time::Duration;
 
 /// Longer than the pause between two attempts to subscribe, and than a dead connection lasts in a small fleet.
@@ -16,29 +16,38 @@ pub(super) struct Processes {
     pub(super) current: u64,
     pub(super) connected_at: Timestamp,
     earlier: [u64; 3],
-    returned_at: Option<Timestamp>,
+    /// When an earlier process last returned, and the condition that describes it.
+    returned: Option<(Timestamp, Condition)>,
 }
 
 impl Processes {
-    pub(super) fn record(&mut self, process: u64, now: Timestamp) {
+    /// Records a subscription. `addresses` are those of this one and of the one before it.
+    pub(super) fn record(&mut self, process: u64, addresses: [&str; 2], now: Timestamp) {
         self.connected_at = now;
         if process == self.current {
             return;
         }
         if process != 0 && self.earlier.contains(&process) {
-            self.returned_at = Some(now);
+            self.returned = Some((now, copied(addresses)));
         }
         let [second, third, _] = self.earlier;
         self.earlier = [std::mem::replace(&mut self.current, process), second, third];
     }
 
     pub(super) fn condition(&self, now: Timestamp) -> Option<Condition> {
-        self.returned_at.filter(|at| now.since(*at) < SETTLING).map(|_| copied())
+        self.returned.clone().filter(|(at, _)| now.since(*at) < SETTLING).map(|(_, condition)| condition)
     }
 }
 
-fn copied() -> Condition {
-    Condition { name: IDENTITY_COPIED.to_owned(), what: Problem::describe(IDENTITY_COPIED) }
+/// Describes the problem. The addresses are named if they tell the machines apart, always in the same order.
+fn copied(addresses: [&str; 2]) -> Condition {
+    let mut what = Problem::describe(IDENTITY_COPIED);
+    if let [Some(one), Some(other)] = addresses.map(|address| Some(ip_of(address)?.to_canonical()))
+        && one != other
+    {
+        what = format!("{what}. They connect from {} and {}", one.min(other), one.max(other));
+    }
+    Condition { name: IDENTITY_COPIED.to_owned(), what }
 }
 
 /// Returns `shown` with the condition, if another machine is connected to another coordinator with its identity.
@@ -53,9 +62,10 @@ pub(super) fn beside(
     let have_stayed =
         shown.process != other.process && now.since(shown.connected_at.max(other.connected_at)) >= settling;
     (!is_marked(shown) && (have_stayed || is_marked(other))).then(|| {
+        let condition = copied([&shown.address, &other.address]);
         let mut shown = shown.clone();
         shown.conditions.push(IDENTITY_COPIED.to_owned());
-        shown.explained.push(copied());
+        shown.explained.push(condition);
         shown
     })
 }
@@ -67,10 +77,11 @@ mod tests {
     #[test]
     fn restarts_and_reconnections_are_one_machine_and_a_return_shows_two() {
         let (mut processes, at) = (Processes::default(), Timestamp::from_secs);
-        [0, 1, 1, 2, 0, 3, 3].into_iter().for_each(|process| processes.record(process, at(10)));
+        [0, 1, 1, 2, 0, 3, 3].into_iter().for_each(|process| processes.record(process, [""; 2], at(10)));
         assert_eq!(processes.condition(at(10)), None);
-        processes.record(2, at(20));
-        assert_eq!([21, 60].map(|now| processes.condition(at(now))), [Some(copied()), None]);
+        processes.record(2, ["192.0.2.3:40000", "192.0.2.2:50000"], at(20));
+        assert!(processes.condition(at(21)).unwrap().what.ends_with("from 192.0.2.2 and 192.0.2.3"));
+        assert_eq!(processes.condition(at(60)), None);
     }
 
     #[test]

@@ -121,9 +121,10 @@ impl Agents {
             report.canary_reports.iter().filter(|report| !report.problem.is_empty()).cloned().collect();
         agent.canary_reports = report.canary_reports;
         agent.known_peers = report.known_peers;
-        report
-            .conditions
-            .extend(agent.processes.condition(at).filter(|copied| !report.conditions.contains(copied)));
+        if let Some(copied) = agent.processes.condition(at) {
+            report.conditions.retain(|condition| condition.name != copied.name);
+            report.conditions.push(copied);
+        }
         let current: BTreeSet<String> =
             report.conditions.iter().map(|condition| condition.name.clone()).collect();
         let with_action = |name: &String, action| (name.clone(), action);

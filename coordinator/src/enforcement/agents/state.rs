@@ -6,7 +6,7 @@ use super::{
 };
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
-    alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem},
+    alert::{DOUBTS_ABOUT_RULES, FIREWALL_BYPASSED, Problem},
     content::UsedContent,
     decision::{DecisionId, Target, Verb},
     identity::Role,
@@ -143,7 +143,7 @@ impl AgentState {
         let since = self.effective.effective_since(revision);
         let too_old = self.unsupported_decisions.contains(&decision);
         let may_be_bypassed = self.conditions.contains(FIREWALL_BYPASSED);
-        let doubt = [ENFORCEMENT_STOPPED, IDENTITY_COPIED]
+        let doubt = DOUBTS_ABOUT_RULES
             .into_iter()
             .find(|name| self.conditions.contains(*name))
             .and_then(Problem::of_kind);

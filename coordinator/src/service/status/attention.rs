@@ -9,14 +9,19 @@ use netguard_core::{
     time::Timestamp,
 };
 use netguard_ledger::Ledger;
-use netguard_proto::convert::Condition;
+use netguard_proto::{convert::Condition, json::LIST_PODS};
 use std::collections::BTreeMap;
 
 /// The most hosts in a line, and the most alerts.
 const MAX_NAMED: usize = 10;
 
 /// Groups the hosts by the roles that are not connected.
-pub(super) fn absent(ledger: &Ledger, fleet: &Fleet, now: Timestamp) -> Vec<HostCondition> {
+pub(super) fn absent(
+    ledger: &Ledger,
+    fleet: &Fleet,
+    on_kubernetes: bool,
+    now: Timestamp,
+) -> Vec<HostCondition> {
     let mut roles: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for row in
         ledger.agents().filter(|row| row.role.is_on_host() && row.revoked.is_none() && !row.has_expired(now))
@@ -27,10 +32,17 @@ pub(super) fn absent(ledger: &Ledger, fleet: &Fleet, now: Timestamp) -> Vec<Host
     }
     let mut hosts: BTreeMap<Vec<&str>, Vec<&str>> = BTreeMap::new();
     roles.into_iter().for_each(|(host, roles)| hosts.entry(roles).or_default().push(host));
-    let state = if fleet.silent.is_empty() {
-        "not connected: `netguard status` there gives the remedy. If the machine is gone, use `netguard hosts replace` or `netguard hosts remove`"
+    let pods = if on_kubernetes {
+        format!("on a node, see `{LIST_PODS}`. On another host, ")
     } else {
-        "in an unknown state, since a coordinator has not answered"
+        String::new()
+    };
+    let state = if fleet.silent.is_empty() {
+        format!(
+            "not connected: {pods}`netguard status` there gives the remedy. If the machine is gone, use `netguard hosts replace` or `netguard hosts remove`"
+        )
+    } else {
+        "in an unknown state, since a coordinator has not answered".to_owned()
     };
     let describe = |(roles, hosts): (Vec<&str>, Vec<&str>)| HostCondition {
         condition: Condition {

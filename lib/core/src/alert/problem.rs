@@ -17,6 +17,8 @@ pub(super) const EVENTS_EXPIRING: &str = "events_expiring";
 pub const FIREWALL_BYPASSED: &str = "firewall.bypassed";
 pub const ENFORCEMENT_STOPPED: &str = "enforcement.stopped";
 pub const IDENTITY_COPIED: &str = "identity.copied";
+/// With one of these, a host does not count as enforcing, whichever revision it reports.
+pub const DOUBTS_ABOUT_RULES: [&str; 2] = [ENFORCEMENT_STOPPED, IDENTITY_COPIED];
 /// An identity is in use on another machine than the one that enrolled it.
 pub const IDENTITY_MOVED: &str = "identity.moved";
 pub const FIREWALL_CHANGED: &str = "firewall_changed";
@@ -269,8 +271,8 @@ impl Problem {
         },
         Self {
             kind: IDENTITY_COPIED,
-            meaning: "a copy of this host's disk runs on another machine, so the state of the original is unknown",
-            remedy: "run `netguard status` on the copy, and the commands that it prints",
+            meaning: "two machines with copies of one disk take turns as this host, so both get new decisions late",
+            remedy: "run `netguard status` on the copy, and the commands that it prints. This ends within a minute after them",
         },
         Self {
             kind: IDENTITY_MOVED,

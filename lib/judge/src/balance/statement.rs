@@ -164,7 +164,7 @@ impl Statement {
         let credit =
             if self.credit > 0 { format!(" after a credit of {}", self.credit) } else { String::new() };
         format!(
-            "failure score at {}: {}{credit}; it closes at {}",
+            "failure score at {}: {}{credit}; the service is closed to it at {} points",
             self.balance.ports,
             self.summary(),
             self.limit
