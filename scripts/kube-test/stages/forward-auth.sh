@@ -13,6 +13,7 @@ save_values netguard $system
 save_values traefik traefik
 admin policy show >"$work/former-policy.yaml"
 set_values --set 'responder.forwardAuth.enabled=true,policy.mode=enforce' --set "policy.trusted.fronts={$site_balancer}"
+run_documented reference/kubernetes.md 'kubectl rollout status'
 wait_for_fleet
 eventually "the values have named the balancer in the policy" query ".fronts | any(startswith(\"$site_balancer\"))" access
 
