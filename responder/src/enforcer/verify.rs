@@ -80,7 +80,7 @@ impl<B: Backend> Enforcer<B> {
     }
 
     /// Reads missing elements by name before they are reported as missing. A survey may skip elements while
-    /// the kernel enlarges a set, without any error.
+    /// the kernel frees expired ones, without any error.
     pub(super) async fn read_missing(&mut self, layout: &Layout, now: Timestamp) -> Result<(), BackendError> {
         let missing: BTreeSet<Element> = layout.missing(&self.actual).take(READ_ALL_FROM).collect();
         // This many elements are not missing by chance.

@@ -10,11 +10,16 @@ use super::{
 };
 use crate::backend::BackendError;
 use netguard_core::{plan::Element, time::Timestamp};
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+};
 
 /// If at least this many elements of one set are wanted, the whole set is read, which is faster than one
 /// request for each.
 const READ_WHOLE_SET_FROM: usize = 512;
+/// A set that grows from nothing to its largest size doubles fewer times than this.
+const DUMPS_DURING_RESIZING: usize = 16;
 
 impl Nftables {
     /// Returns all elements of the table. Remembers which sharded sets have elements outside their shards, so
@@ -52,8 +57,8 @@ impl Nftables {
         let read = |raw: RawElement<'_>| {
             Some((place.set.element(raw.key)?, raw.expires_at(now.saturating_add(began.elapsed()))))
         };
-        elements.append(&mut self.netlink()?.dump(&place.to_string(), read).map_err(netlink_error)?);
-        Ok(())
+        let netlink = self.netlink()?;
+        append_whole(elements, || netlink.dump(&place.to_string(), read)).map_err(netlink_error)
     }
 
     /// Returns which of these elements the kernel holds, and until when.
@@ -106,6 +111,26 @@ impl Nftables {
     }
 }
 
+/// Appends all elements of a set, perhaps some of them several times.
+///
+/// After a large change, the kernel resizes a set in the background. That changes the order between two pieces of a
+/// dump, which then repeats some elements in place of others, without any error.
+fn append_whole(
+    elements: &mut Vec<(Element, Timestamp)>,
+    mut dump: impl FnMut() -> io::Result<Vec<(Element, Timestamp)>>,
+) -> io::Result<()> {
+    for _ in 0..DUMPS_DURING_RESIZING {
+        let mut found = dump()?;
+        found.sort_unstable();
+        let is_whole = found.array_windows().all(|[(one, _), (next, _)]| one != next);
+        elements.append(&mut found);
+        if is_whole {
+            break;
+        }
+    }
+    Ok(())
+}
+
 /// Returns the sets that have more elements than [`SHARD_ABOVE`](super::shards::SHARD_ABOVE) and can be
 /// sharded.
 pub(super) fn oversized_sets<'a>(
@@ -116,4 +141,19 @@ pub(super) fn oversized_sets<'a>(
     held.filter(|(set, held)| **held > SHARD_ABOVE && can_be_sharded(**set) && !sharded.contains(**set))
         .map(|(set, _)| *set)
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::conformance::block;
+
+    #[test]
+    fn a_dump_that_repeats_an_element_is_followed_by_another() {
+        let held = |last| (block(&format!("192.0.2.{last}")), Timestamp::from_secs(600));
+        let mut dumps = [[1, 2, 1], [2, 1, 2], [3, 1, 2], [7, 8, 9]].into_iter();
+        let mut elements = Vec::new();
+        append_whole(&mut elements, || Ok(dumps.next().unwrap().map(held).to_vec())).unwrap();
+        assert_eq!(Elements::from_iter(elements), Elements::from([1, 2, 3].map(held)));
+    }
 }
