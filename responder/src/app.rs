@@ -92,7 +92,7 @@ pub fn restore_blocks(mut config: ResponderConfig) -> BoxFuture<'static, anyhow:
             &ResponderMetrics::default(),
         );
         enforcer.backend_mut().set_services(StoredServices::read(&config.data_dir).current());
-        repair_firewall(&mut enforcer).await
+        repair_firewall(&mut enforcer, &config).await
     })
 }
 
@@ -169,7 +169,7 @@ pub async fn run_with<B: Backend + 'static>(
     }
     let services = StoredServices::read(&config.data_dir);
     enforcer.backend_mut().set_services(services.current());
-    repair_firewall(&mut enforcer).await?;
+    repair_firewall(&mut enforcer, &config).await?;
 
     shown.registry.register_collector(DataDirectory::at(&config.data_dir));
 
@@ -217,7 +217,7 @@ pub async fn run_with<B: Backend + 'static>(
     let ebpf = crate::backend::Layer::inner_mut(enforcer.backend_mut());
     // A dry run has no rules that packets could bypass.
     if backend_name != BackendKind::Memory.name() && ebpf.start(management).await {
-        repair_firewall(&mut enforcer).await?;
+        repair_firewall(&mut enforcer, &config).await?;
     }
     let blocker = ready.block("first snapshot");
     let service = Service::new(enforcer, inputs, resume_sender, responder_metrics, dropped, blocker)
@@ -273,17 +273,21 @@ fn create_enforcer<B: Backend>(
     enforcer
 }
 
-/// Repairs our part of the firewall.
+/// Repairs our part of the firewall. It may hold blocks from before an address was added to `never_block`.
 ///
 /// Errors: this host cannot enforce decisions, and will not be able to without an operator.
-async fn repair_firewall<B: Backend>(enforcer: &mut Enforcer<B>) -> anyhow::Result<()> {
-    match enforcer.survey(now()).await {
-        Ok(repaired) => {
-            for what in repaired {
-                tracing::info!(what, "repaired at start");
-            }
-            Ok(())
+async fn repair_firewall<B: Backend>(
+    enforcer: &mut Enforcer<B>,
+    config: &ResponderConfig,
+) -> anyhow::Result<()> {
+    let repair = async {
+        for what in enforcer.survey(now()).await? {
+            tracing::info!(what, "repaired at start");
         }
+        enforcer.release(&config.never_block, now()).await
+    };
+    match repair.await {
+        Ok(()) => Ok(()),
         Err(error) if is_recoverable(&error) => {
             tracing::warn!(%error, "nothing is enforced yet");
             Ok(())

@@ -2,8 +2,8 @@
 //! transaction, and reads the result back.
 //!
 //! Invariants:
-//! * Nothing is enforced before the first complete snapshot, so a restart without the cluster changes
-//!   nothing.
+//! * Nothing is enforced before the first complete snapshot, so a restart without the cluster only
+//!   releases addresses that this host's settings now protect.
 //! * A delta is only applied to the revision that it follows. After a gap, a new snapshot is requested.
 //! * Without the cluster, each decision lasts to its end.
 
@@ -30,7 +30,7 @@ use crate::{
 };
 use netguard_core::{
     decision::DecisionId,
-    net::NeverBlockEntry,
+    net::{NeverBlockEntry, Prefix},
     plan::{Action, Actual, Element, Layout, NotEffective, Scope},
     time::Timestamp,
 };
@@ -130,6 +130,19 @@ impl<B: Backend> Enforcer<B> {
         self.is_watched = survey.is_watched;
         self.publish_counters();
         Ok(survey.repaired)
+    }
+
+    /// Removes what the firewall holds against these addresses. It needs no snapshot.
+    pub(crate) async fn release(&mut self, spared: &[Prefix], now: Timestamp) -> Result<(), BackendError> {
+        let is_spared = |source: Prefix| spared.iter().any(|prefix| prefix.overlaps(&source));
+        let held =
+            self.actual.elements.keys().filter(|element| element.target.source().is_some_and(is_spared));
+        let removals: Vec<Action> = held.map(|&element| Action::Remove { element }).collect();
+        if !removals.is_empty() {
+            self.apply(&removals, now).await?;
+            self.read_back(removals, now).await?;
+        }
+        Ok(())
     }
 
     /// Whether a regular verification would have nothing to try again, and can be left out.

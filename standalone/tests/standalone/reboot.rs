@@ -4,9 +4,10 @@ use crate::{outcomes::repeat_until, unprotected::Host};
 use anyhow::ensure;
 use netguard_testkit::requirements::has_root;
 use netguard_world::in_world;
-use std::{net::TcpListener, time::Duration};
+use std::{fs, net::TcpListener, time::Duration};
 
 const BLOCKED: &str = "203.0.113.7";
+const OTHER: &str = "203.0.113.16";
 const STOP_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[tokio::test]
@@ -19,6 +20,7 @@ async fn stored_blocks_hold_although_the_coordinator_cannot_start() -> anyhow::R
         let namespace = host.namespace;
         let is_blocked =
             || namespace.run("nft", &["list ruleset"]).is_ok_and(|rules| rules.contains(BLOCKED));
+        host.admin(&["block", OTHER])?;
         host.admin(&["block", BLOCKED])?;
         repeat_until(&host, is_blocked).await?;
         let start = |options: &[&str]| {
@@ -44,6 +46,12 @@ async fn stored_blocks_hold_although_the_coordinator_cannot_start() -> anyhow::R
             "{output:?}"
         );
         ensure!(is_blocked(), "the block is not restored");
+
+        fs::write(world.scratch().join("standalone.yaml"), "never_block: [203.0.113.0/28]")?;
+        namespace.run("nft", &["flush ruleset"])?;
+        ensure!(!start(&[])?.status.success());
+        let rules = namespace.run("nft", &["list ruleset"])?;
+        ensure!(rules.contains(OTHER) && !rules.contains(BLOCKED), "never_block is ignored: {rules}");
         Ok(())
     })
     .await
