@@ -51,6 +51,7 @@ use open_ports::{OpenPort, Owner, web_ports};
 use pods::{PodCheck, PodHistories};
 use port_states::PortStates;
 use std::{
+    os::unix::net::UnixDatagram,
     path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, Instant},
@@ -73,6 +74,13 @@ const MAX_PAUSE: Duration = Duration::from_secs(8);
 /// Pause between two checks while `netguard services --test` waits for them.
 const TEST_PAUSE: Duration = Duration::from_millis(100);
 
+/// Returns the index of the interface of `netguard services --test`, which differs for each run.
+fn running_test() -> Option<u32> {
+    // For an unknown name, the kernel would try to load a module.
+    Path::new("/proc/sys/net/ipv4/conf").join(test_clients::INTERFACE).metadata().ok()?;
+    rustix::net::netdevice::name_to_index(UnixDatagram::unbound().ok()?, test_clients::INTERFACE).ok()
+}
+
 /// What packets show of this host, and where the results are stored.
 #[derive(Debug, Clone)]
 pub(super) struct Sensing {
@@ -90,8 +98,8 @@ pub(super) struct Coverage {
     content: watch::Receiver<LoadedContent>,
     started_at: Instant,
     check_at: Instant,
-    /// Whether `netguard services --test` is running.
-    is_tested: bool,
+    /// The run of `netguard services --test` that is in progress.
+    test: Option<u32>,
     host: HostView,
     read_host_at: Instant,
     settled_at: Instant,
@@ -131,7 +139,7 @@ impl Coverage {
             content,
             started_at: now,
             check_at: now + CHECK_EVERY / 2,
-            is_tested: false,
+            test: None,
             host: HostView::default(),
             read_host_at: now + SETTLING,
             settled_at: now + SETTLING,
@@ -151,10 +159,13 @@ impl Coverage {
     pub(super) fn report(&mut self) -> LogReport {
         let began = Instant::now();
         let is_due = began >= self.check_at;
-        self.is_tested = Path::new("/proc/sys/net/ipv4/conf").join(test_clients::INTERFACE).exists();
-        if is_due || self.is_tested && self.started_at.elapsed() >= CHECK_EVERY {
-            if self.is_tested {
-                self.ports.file.checked_at = now();
+        // The clock is read first, so that a test never takes a check for an earlier test as its own.
+        let (checked_at, test) = (now(), running_test());
+        self.ports.is_new_test |= test.is_some() && test != self.test;
+        self.test = test;
+        if is_due || test.is_some() && self.started_at.elapsed() >= CHECK_EVERY {
+            if test.is_some() {
+                self.ports.file.checked_at = checked_at;
                 self.settled_at = began + SETTLING;
             }
             if began < self.settled_at {
@@ -183,7 +194,7 @@ impl Coverage {
 
     /// Returns the time until the next report.
     pub(super) const fn pause(&self) -> Duration {
-        if self.is_tested { TEST_PAUSE } else { STORE_EVERY }
+        if self.test.is_some() { TEST_PAUSE } else { STORE_EVERY }
     }
 
     fn confirm(&mut self, found: Vec<LogStatus>) {

@@ -17,11 +17,16 @@ const RETENTION: Duration = Duration::from_secs(86_400);
 /// A port that had a socket this recently is not forwarded: its last connections are ending.
 const CLOSING: Duration = Duration::from_secs(60);
 
+/// The addresses from which each port is tested.
+type TestClients = BTreeMap<u16, [IpAddr; 2]>;
+
 #[derive(Debug, Default)]
 pub(super) struct PortStates {
     pub(super) file: ServicesFile,
     /// The clients that a test has reported as missed since the last update.
     pub(super) missed: Vec<IpAddr>,
+    /// Whether a test has begun since the last update.
+    pub(super) is_new_test: bool,
     /// When each port with TLS last had a socket or a container, and when it last answered without.
     owned_at: BTreeMap<u16, Timestamp>,
     forwarded_at: BTreeMap<u16, Timestamp>,
@@ -61,10 +66,10 @@ impl PortStates {
     ) {
         let (file, missed) = (&mut self.file, std::mem::take(&mut self.missed));
         let mut rows = Vec::new();
-        // A port keeps its clients, since others may open or close during a test.
-        let assigned: BTreeMap<_, _> = file.targets.drain(..).map(|it| (it.port, it.clients)).collect();
-        let all_clients = (0..test_clients::COUNT).map(test_clients::numbered);
-        let mut free_clients = all_clients.filter(|clients| assigned.values().all(|taken| taken != clients));
+        // A port keeps its clients during a test, in which others may open or close.
+        let former: TestClients = file.targets.drain(..).map(|it| (it.port, it.clients)).collect();
+        let assigned = if std::mem::take(&mut self.is_new_test) { renewed(&former) } else { former.clone() };
+        let mut free_clients = free(&assigned);
         for port in seen.ports {
             if port.kind.is_none() && !port.is_seen_in_packets && port.application.is_none() {
                 rows.push(comparison.row(port, &Default::default(), states));
@@ -82,10 +87,12 @@ impl PortStates {
                 if !has_cause {
                     seen.update(port, is_ipv6, history);
                 }
-                let client = clients.into_iter().flatten().find(|client| client.is_ipv6() == is_ipv6);
-                if !has_cause && client.is_some_and(|client| missed.contains(&client)) {
+                let version = usize::from(is_ipv6);
+                let tested = former.get(&port.number).filter(|_| can_test);
+                if !has_cause && tested.is_some_and(|clients| missed.contains(&clients[version])) {
                     history.miss(port.logs.len());
                 }
+                let client = clients.map(|clients| clients[version]);
                 if let Some(client) = client.filter(|client| seen.names_test_client(port, *client)) {
                     file.tested.insert(client, seen.now);
                     history.is_recognised = true;
@@ -110,6 +117,19 @@ impl PortStates {
         file.histories
             .retain(|_, [history, _]| seen.now.since(*history.open_at.get_or_insert(seen.now)) < RETENTION);
     }
+}
+
+/// Returns the clients that no port has, beginning after the highest one in use.
+fn free(taken: &TestClients) -> impl Iterator<Item = [IpAddr; 2]> {
+    let is_taken = |number: &u8| taken.values().any(|it| *it == test_clients::numbered(*number));
+    let first = (0..test_clients::COUNT).rfind(is_taken).map_or(0, |highest| highest + 1);
+    (first..test_clients::COUNT).chain(0..first).filter(move |it| !is_taken(it)).map(test_clients::numbered)
+}
+
+/// Gives the ports other clients as long as some are free, so that a late line about one test does not pass the next.
+fn renewed(former: &TestClients) -> TestClients {
+    let mut free = free(former);
+    former.iter().map(|(port, clients)| (*port, free.next().unwrap_or(*clients))).collect()
 }
 
 /// Returns the histories as they would be if a client with IPv4, or one with IPv6, were missed.

@@ -174,6 +174,27 @@ fn a_listener_at_the_port_of_rdp_is_protected_only_once_it_has_spoken_rdp() {
 }
 
 #[test]
+fn a_late_line_about_one_test_does_not_pass_the_next() {
+    let host = with_units(&[("nginx.service", 80), ("nginx.service", 443)]);
+    let mut server = Server { host, logs: vec![log("/access.log", "nginx", &[])], ..Server::default() };
+    let clients = |server: &Server| Vec::from_iter(server.states.file.targets.iter().map(|it| it.clients[0]));
+    let passed = |server: &mut Server, clients: &[IpAddr]| {
+        server.states.file.tested.clear();
+        let line = |client: &IpAddr| ((LogId(0), ServiceKind::Web, Naming::Test(*client), false), *client);
+        server.check(443, |it| it.named.extend(clients.iter().map(line)));
+        server.states.file.tested.len()
+    };
+    server.check(443, |_| {});
+    for _ in 0..test_clients::COUNT {
+        let earlier = clients(&server);
+        server.states.is_new_test = true;
+        assert_eq!(passed(&mut server, &earlier), 0);
+        let own = clients(&server);
+        assert_eq!(passed(&mut server, &own), 2);
+    }
+}
+
+#[test]
 fn a_website_is_not_plainly_protected_while_logins_behind_it_are_not_judged() {
     let (host, logs) = (with_units(&[("nginx.service", 443)]), vec![log("/access.log", "nginx", &[])]);
     let mut server = Server { host, logs, applications: vec![application("gitea")], ..Server::default() };
