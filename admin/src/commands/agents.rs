@@ -38,7 +38,7 @@ impl Role {
 fn state(agent: &Agent) -> String {
     match (agent.revoked, agent.connected) {
         (true, _) => "revoked".to_owned(),
-        (false, true) => format!("connected to {}", agent.coordinator),
+        (false, true) => format!("connected to coordinator {}", agent.coordinator),
         (false, false) if agent.gone => "gone".to_owned(),
         (false, false) => "NOT CONNECTED".to_owned(),
     }

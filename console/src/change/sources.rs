@@ -227,7 +227,7 @@ fn unblock(Trial { change, preview, .. }: Trial<'_>) -> Words {
 fn allow(Trial { change, preview, .. }: Trial<'_>) -> Words {
     let effects = vec![
         html! { "No host blocks it any more, whatever it does, and nobody can block it by mistake." },
-        html! { (prose(&capitalised(&preview.outcome))) "." },
+        html! { "The result will be: " (prose(&preview.outcome)) "." },
     ];
     let is_host = change.what.parse().is_ok_and(|prefix: Prefix| prefix.is_host());
     let warning = html! { "An attacker at any of its addresses cannot be stopped either." };
