@@ -11,7 +11,7 @@ mod tests;
 use super::{HostCondition, Obstacles, relay::condition};
 use crate::enforcement::agents::Fleet;
 use facts::{Facts, Reports};
-use findings::{Finding, HIDES_CLIENTS, NO_LOG};
+use findings::{Finding, HIDES_CLIENTS, NO_LOG, NOT_ENFORCING};
 use netguard_core::{logs::Protection, time::Timestamp};
 use netguard_kubernetes::{ACCEPT_ANNOTATION, ClusterMap, Patch, Service, ServicePorts, ServiceType};
 use netguard_proto::v1;
@@ -30,6 +30,8 @@ pub(crate) struct ServiceStates {
     /// The unprotected ones first.
     pub(crate) services: Vec<v1::KubernetesService>,
     pub(crate) conditions: Vec<HostCondition>,
+    /// The names of those that blocked clients reach through a load balancer.
+    pub(crate) reached_by_blocked: Vec<String>,
 }
 
 impl ServiceStates {
@@ -45,6 +47,9 @@ impl ServiceStates {
                 let turn = of_namespace.entry(&service.name.namespace).or_default();
                 *turn += 1;
                 conditions.push((*turn, describe(service, finding)));
+            }
+            if assessment.findings.iter().any(|finding| finding.kind == NOT_ENFORCING) {
+                states.reached_by_blocked.push(service.name.to_string());
             }
             states.services.push(row(&facts, assessment));
         }

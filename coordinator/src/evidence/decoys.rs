@@ -13,11 +13,11 @@ use netguard_cluster::raft::Consensus;
 use netguard_core::net::Prefix;
 use netguard_ledger::Ledger;
 use netguard_proto::{
-    convert::{AgentStatus, address, address_bytes},
+    convert::{AgentStatus, address, address_bytes, ip_of},
     v1,
 };
 use std::{
-    net::{IpAddr, SocketAddr},
+    net::IpAddr,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
@@ -135,6 +135,6 @@ fn ssh_address(agent: &AgentStatus) -> Option<IpAddr> {
     let mut listeners = agent.decoy.as_ref()?.listeners.iter();
     let listener = listeners.find(|it| it.open && it.protocol == "ssh" && it.port == 22)?;
     let bound = address("listener.address", &listener.address).ok().filter(|bound| !bound.is_unspecified());
-    let found = bound.or_else(|| Some(agent.address.parse::<SocketAddr>().ok()?.ip().to_canonical()));
+    let found = bound.or_else(|| Some(ip_of(&agent.address)?.to_canonical()));
     found.filter(|address| !address.is_loopback())
 }

@@ -113,6 +113,18 @@ impl Service {
         })
     }
 
+    /// Returns a note about the Services of Kubernetes that a block does not close.
+    pub(super) async fn describe_open_services(&self) -> Option<String> {
+        self.shared.pipeline.cluster_map().borrow().services().next()?;
+        let fleet = self.shared.pipeline.agents().fleet(&self.shared.consensus).await;
+        let names = self.service_states(&fleet, &self.obstacles(&self.ledger(), &fleet)).reached_by_blocked;
+        let (first, others) = names.split_first()?;
+        let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+        Some(format!(
+            "through a load balancer it may still reach the Service {first}{more}: see `netguard-admin services`"
+        ))
+    }
+
     /// Returns the access rules that apply to an address, and the sites at which a block does not.
     pub(super) async fn explain_access(
         &self,

@@ -294,6 +294,9 @@ impl Service {
             let (rules, open_sites) = self.explain_access(address, is_blocked).await;
             // A brief explanation has room for only the first notes.
             notes.splice(..0, open_sites);
+            if is_blocked {
+                notes.splice(..0, self.describe_open_services().await);
+            }
             for rule in rules {
                 notes.push(rule.note);
                 refused_by.extend(rule.refuses.then_some(rule.name));

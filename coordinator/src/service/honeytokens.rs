@@ -79,7 +79,7 @@ impl Service {
                 continue;
             }
             // A decoy beside its coordinator connects from loopback, but the sensor of its host has the addresses.
-            let from = agent.address.parse::<SocketAddr>().ok().map(|from| from.ip().to_canonical());
+            let from = convert::ip_of(&agent.address).map(|from| from.to_canonical());
             let place = ledger.agent(Role::Sensor, &agent.id).and_then(|row| row.place.as_ref());
             let own = place
                 .into_iter()

@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, net::IpAddr};
 pub(super) const NO_LOG: &str = "service.no_log";
 pub(super) const HIDES_CLIENTS: &str = "service.hides_clients";
 const BALANCER: &str = "service.balancer";
-const NOT_ENFORCING: &str = "service.not_enforcing";
+pub(super) const NOT_ENFORCING: &str = "service.not_enforcing";
 const SEND_PROXY_PROTOCOL: &str = "let the load balancer send the PROXY protocol, and apply these values at the same time, unless you already have";
 /// The most balancers in a remedy.
 const MAX_BALANCERS: usize = 16;

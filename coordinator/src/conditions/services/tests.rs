@@ -268,9 +268,11 @@ fn behind_a_balancer_it_is_protected_once_the_log_names_clients_and_the_proxy_en
 
     (site.log.names_proxied, site.log.names_inside, site.service.is_local) = (true, true, false);
     site.expect(Protection::Unprotected, &["service.not_enforcing"]);
+    assert_eq!(site.states().reached_by_blocked, [site.service.name.to_string()]);
 
     site.responder.serves_proxies = true;
     site.expect(Protection::Protected, &[]);
+    assert!(site.states().reached_by_blocked.is_empty());
 }
 
 #[test]
