@@ -36,6 +36,9 @@ printed_values NetGuard >"$work/netguard.json"
 for number in 0 1 2; do echo "${traefik_values[number]}" >"$work/traefik${number#0}.json"; done
 upgrade=$(documented $page 'helm upgrade traefik traefik/traefik -n traefik --reuse-values -f traefik.json')
 (cd "$work" && quietly bash -c "${upgrade/traefik\/traefik/$traefik_chart} -f traefik1.json -f traefik2.json --wait --timeout 10m")
+# The new sensors see no handshake of this client, which does not come through the balancer either.
+keeps_connection=$(new_client)
+outside curl --silent --rate 1/s --interface "$keeps_connection" "http://$traefik_http/?page=[1-90]" >/dev/null &
 upgrade=$(documented $page 'helm upgrade netguard helm/netguard -n netguard-system --reset-then-reuse-values -f netguard.json')
 quietly bash -c "${upgrade/netguard.json/$work/netguard.json} --wait --timeout 10m"
 wait_for_fleet

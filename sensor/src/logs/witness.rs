@@ -322,6 +322,21 @@ impl Witness {
         last.is_some_and(|second| now.since(Timestamp::from_secs(second)) < SOURCE_RETENTION)
     }
 
+    /// Whether it needs [`Self::on_earlier_connection`]. The kernel does not list the open connections of containers.
+    pub(crate) fn follows_earlier_connections(&self) -> bool {
+        self.containers.is_open()
+    }
+
+    /// Records data on a connection whose handshake was not seen. Which end is the client is not known.
+    pub(crate) fn on_earlier_connection(&self, ends: [IpAddr; 2], at: Timestamp) {
+        ends.into_iter().for_each(|end| self.containers.add_earlier_peer(end, at));
+    }
+
+    /// Whether packets suggest that a source has reached this host or a container without a proxy.
+    pub(super) fn may_be_direct(&self, source: IpAddr, now: Timestamp) -> bool {
+        self.has_connected(source, now) || self.containers.is_earlier_peer(source, now)
+    }
+
     /// Returns the connection that a source opened from this port.
     #[must_use]
     pub fn connection(&self, source: IpAddr, port: u16, now: Timestamp) -> Option<Connection> {

@@ -59,7 +59,8 @@ impl PodCheck<'_> {
     }
 
     fn describe(&self, log: &Log, history: &mut History) -> Option<PodLog> {
-        let (pod, report, sources) = (log.container()?, log.describe()?, log.pod_sources());
+        let (pod, report, mut sources) = (log.container()?, log.describe()?, log.pod_sources());
+        sources.settle(self.witness, self.now);
         if Program::from_name(log.program().as_bytes()).is_some_and(Program::is_web) {
             let round =
                 Round { served: self.requests_to(pod), logs: 1, patience: LOGGED_WITHIN, now: self.now };

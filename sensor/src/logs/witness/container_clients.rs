@@ -30,6 +30,8 @@ use std::{
 const SYNS: usize = 1 << 12;
 /// Number of pairs of container and client that are remembered, 16 bytes each.
 const CLIENTS: usize = 1 << 16;
+/// Number of addresses with a connection from before the capture that are remembered, 16 bytes each.
+const EARLIER_PEERS: usize = 1 << 14;
 /// How long a client is remembered.
 const RETENTION: Duration = Duration::from_secs(86_400);
 /// Most packets that are read at a time, more than the socket holds.
@@ -56,12 +58,14 @@ pub(in crate::logs) struct ContainerClients {
     exposed: Mutex<ExposedServices>,
 }
 
-/// The words in both tables are a time in milliseconds, followed by 16 bits for the port that the client connected to.
+/// The words of `syns` and `clients` are a time in milliseconds, followed by 16 bits for the port that the client connected to.
 #[derive(Debug)]
 struct Open {
     socket: SynSocket,
     syns: Table,
     clients: Table,
+    /// The second of the last data on a connection whose handshake was not seen, by the address of each end.
+    earlier_peers: Table,
     since: Timestamp,
 }
 
@@ -85,13 +89,35 @@ impl ContainerClients {
             return Ok(&open.socket);
         }
         let socket = SynSocket::open(&self.sockets)?;
-        let open = Open { socket, syns: Table::new(SYNS), clients: Table::new(CLIENTS), since };
+        let open = Open {
+            socket,
+            syns: Table::new(SYNS),
+            clients: Table::new(CLIENTS),
+            earlier_peers: Table::new(EARLIER_PEERS),
+            since,
+        };
         Ok(&self.open.get_or_init(|| open).socket)
     }
 
     /// Whether connections were captured at this time.
     pub(in crate::logs) fn was_open(&self, at: Timestamp) -> bool {
         self.open.get().is_some_and(|open| open.since <= at)
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.open.get().is_some()
+    }
+
+    /// Records an end of a connection whose handshake was not seen. That is no proof of its address.
+    pub(super) fn add_earlier_peer(&self, address: IpAddr, at: Timestamp) {
+        if let Some(open) = self.open.get() {
+            open.earlier_peers.insert(self.key(canonical(address)), at.as_secs());
+        }
+    }
+
+    pub(super) fn is_earlier_peer(&self, address: IpAddr, now: Timestamp) -> bool {
+        let last = self.open.get().and_then(|open| open.earlier_peers.get(self.key(canonical(address))));
+        last.is_some_and(|second| now.since(Timestamp::from_secs(second)) < RETENTION)
     }
 
     pub(in crate::logs) fn set_watched(&self, names: &[String]) {

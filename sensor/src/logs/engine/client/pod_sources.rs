@@ -89,7 +89,12 @@ fn note_direct_source(
     let is_replaced =
         || has_served(host, pod, Peer::AnyListedProxy) || pod.is_trusted && proxies.is_replaced(source, at);
     // No connection was seen for a line from before the start, even if its client came directly.
-    if !is_inside && host.witness.containers.was_open(line.at) && is_replaced() {
-        sources.proxied_at = Some(at);
+    if !is_inside
+        && host.witness.containers.was_open(line.at)
+        && !host.witness.may_be_direct(source, at)
+        && is_replaced()
+    {
+        sources.settle(&host.witness, at);
+        sources.replaced.get_or_insert((source, at));
     }
 }

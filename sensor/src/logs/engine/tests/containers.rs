@@ -4,6 +4,7 @@ use super::scene::{ATTACKER, CUSTOMER, LISTED_PROXY, Scene, blocked, decide, req
 use crate::logs::{
     Author, Log, NewLog,
     containers::Container,
+    pod_sources::PodSources,
     statuses::{describe, unlisted_proxy_of_pod},
 };
 use netguard_core::{
@@ -20,6 +21,7 @@ use socket2::{Domain, Socket, Type};
 use std::{
     net::{SocketAddr, TcpListener},
     sync::Arc,
+    time::Duration,
 };
 
 const ATTACK: &str = "file=../../../../etc/passwd";
@@ -79,6 +81,14 @@ impl Node {
             clients.set_watched(&["eth0".to_owned()]);
         });
         Some(Self { scene, outside, _listeners: listeners, _network: network })
+    }
+
+    /// Returns the sources of a log after packets have had their time.
+    fn sources(&self, log: &Log) -> PodSources {
+        let mut sources = log.pod_sources();
+        let later = sources.request_at.unwrap().saturating_add(Duration::from_secs(1));
+        sources.settle(&self.scene.witness, later);
+        sources
     }
 
     fn connect(&self, client: &str, pod: u16) {
@@ -183,7 +193,22 @@ fn a_line_from_before_the_start_does_not_show_that_a_proxy_names_clients() {
         Timestamp::default(),
     );
 
-    assert_eq!(log.pod_sources().proxied_at, None);
+    assert_eq!(node.sources(&log).proxied_at, None);
+}
+
+#[test]
+fn a_client_that_keeps_its_connection_from_before_the_start_is_not_one_of_a_proxy() {
+    let Some(mut node) = Node::new() else { return };
+    let log = node.log(pod(1));
+    node.connect(LISTED_PROXY, 1);
+
+    node.scene.judge(&log, &Author::Service, &requests("203.0.113.99", "page=2", "-"));
+    let sources = log.pod_sources();
+    assert!(sources.proxied_at.is_none() && node.sources(&log).proxied_at.is_some());
+    let ends = ["192.0.2.1", "203.0.113.99"].map(|end| end.parse().unwrap());
+    node.scene.witness.on_earlier_connection(ends, sources.request_at.unwrap());
+
+    assert_eq!(node.sources(&log).proxied_at, None);
 }
 
 #[test]
@@ -194,7 +219,7 @@ fn ordinary_requests_show_what_the_sources_of_a_pod_are() {
     let mut sources_after = |peer: &str, source: &str| {
         node.connect(peer, 1);
         node.scene.judge(&log, &Author::Service, &requests(source, "page=2", "-"));
-        let sources = log.pod_sources();
+        let sources = node.sources(&log);
         let sorts = [sources.inside_at, sources.proxy_at, sources.proxied_at].map(|at| at.is_some());
         (Vec::from_iter(sources.client_ports), sorts)
     };
