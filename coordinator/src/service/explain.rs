@@ -274,9 +274,6 @@ impl Service {
             scores = judged.scores;
             balances = judged.balances;
         }
-        if long_ago.is_none() {
-            notes.extend(reasons_for_inaction(&ledger, &target, &live));
-        }
         let source = match (&target, decisions.first().map(|first| first.decision.decision.target)) {
             (&ExplainTarget::Source(prefix), _)
             | (&ExplainTarget::Decision(_), Some(Target::Source(prefix) | Target::SourceAt(_, prefix))) => {
@@ -284,6 +281,15 @@ impl Service {
             }
             _ => None,
         };
+        let never_blocked = source.is_some_and(|prefix| {
+            let entry = ledger.never_block().find_overlap(&prefix);
+            entry.is_some_and(|entry| entry.prefix.prefix_len() <= prefix.prefix_len())
+        });
+        if long_ago.is_none() {
+            // A brief explanation has room for only the first notes, and no score matters for such a source.
+            let place = if never_blocked { 0 } else { notes.len() };
+            notes.splice(place..place, reasons_for_inaction(&ledger, &target, &live));
+        }
         let address = source.filter(Prefix::is_host).map(|it| it.address());
         let mut refused_by = Vec::new();
         if let Some(address) = address {
@@ -292,7 +298,6 @@ impl Service {
             let is_blocked =
                 live.iter().any(|it| !it.is_simulated() && it.target.ports().is_none_or(closes_websites));
             let (rules, open_sites) = self.explain_access(address, is_blocked).await;
-            // A brief explanation has room for only the first notes.
             notes.splice(..0, open_sites);
             if is_blocked {
                 notes.splice(..0, self.describe_open_services().await);
@@ -302,10 +307,6 @@ impl Service {
                 refused_by.extend(rule.refuses.then_some(rule.name));
             }
         }
-        let never_blocked = source.is_some_and(|prefix| {
-            let entry = ledger.never_block().find_overlap(&prefix);
-            entry.is_some_and(|entry| entry.prefix.prefix_len() <= prefix.prefix_len())
-        });
         let location = source.map(|prefix| self.shared.locations.lookup_prefix(prefix)).unwrap_or_default();
         let what = match &target {
             ExplainTarget::Indicator(what) => what.to_string(),

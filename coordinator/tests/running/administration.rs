@@ -158,6 +158,9 @@ async fn the_allowlist_lifts_and_prevents_decisions() {
     assert_eq!(written.outcome, "203.0.113.0/24 is allowed; 1 decision removed");
     let refused = owner.block(block("203.0.113.7")).await.unwrap_err();
     assert!(refused.message().contains("partner"), "{}", refused.message());
+    let request = ExplainRequest { what: "203.0.113.7".into(), brief: true };
+    let notes = owner.explain(request).await.unwrap().into_inner().notes;
+    assert!(notes.len() > 1 && notes[0].starts_with("203.0.113.7 is never blocked"), "{notes:?}");
 
     let check = CheckAllowlistRequest { prefix: "203.0.113.9".into() };
     let checked = owner.check_allowlist(check.clone()).await.unwrap().into_inner();
