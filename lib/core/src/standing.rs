@@ -44,7 +44,7 @@ impl Standing {
     pub const fn describe(self) -> &'static str {
         match self {
             Self::Stranger => {
-                "is an unknown client: no host has seen it log in or use a website as a browser does, so it has no credit"
+                "is an unknown client: no host has seen it log in to SSH, mail or FTP, or use a website as a browser does"
             }
             Self::Visitor => {
                 "is a known client: it has used a website here, so it has credit there, and a block closes only the attacked service"

@@ -14,6 +14,7 @@ use netguard_core::{
     decision::{MAX_SENSORS, Ports, Proof, Score, ScorePart, SimulationCause, Target, Verb},
     evidence::Fact,
     net::{Prefix, Publisher, is_public},
+    plural::counted,
     policy::{Mode, Policy},
     signature::Signature,
     time::Timestamp,
@@ -83,13 +84,12 @@ impl<'a> Census<'a> {
     fn describe(&self) -> String {
         let examples = self.attackers.iter().take(EXAMPLES).map(|(address, ..)| address.to_string());
         format!(
-            "{} addresses attacked within an hour, such as {}; they count as {} blocked ones (threshold {}); {} others \
-             are ordinary clients{}",
-            self.attackers.len(),
+            "{} attacked within an hour, such as {}; that counts as {} (threshold {}); the network has {}{}",
+            counted(self.attackers.len(), "address"),
             examples.collect::<Vec<_>>().join(", "),
-            self.points(|_| true) / FULL_POINTS,
+            counted(self.points(|_| true) / FULL_POINTS, "blocked address"),
             self.threshold,
-            self.clients,
+            counted(self.clients, "ordinary client"),
             if self.is_shared() { ", so the network is not blocked" } else { "" },
         )
     }

@@ -16,7 +16,8 @@ const WITH_SNAPSHOT: usize = 256;
 /// Returns them by id. A large fleet gets none, since a reason is ten times as long as its entry.
 pub(super) fn of(push: &push::Of, ledger: &Ledger) -> HashMap<String, String> {
     let describe = |decision: &Decision| {
-        (decision.id.to_string(), format!("{}: {}", decision.origin.name(), decision.reason))
+        let separator = if decision.reason.is_empty() { "" } else { ": " };
+        (decision.id.to_string(), format!("{}{separator}{}", decision.origin.name(), decision.reason))
     };
     match push {
         _ if ledger.sensor_count() > SMALL_FLEET as usize => HashMap::new(),

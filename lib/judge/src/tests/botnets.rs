@@ -52,8 +52,8 @@ fn addresses_that_are_blocked_one_after_the_other_are_decided_as_one() {
     assert_eq!(
         fixture.explain(&Subject::Source("203.0.113.200".parse().unwrap())),
         [
-            "203.0.113.0/24: 7 addresses attacked within an hour, such as 203.0.113.1, 203.0.113.2, 203.0.113.3; they \
-          count as 7 blocked ones (threshold 8); 0 others are ordinary clients"
+            "203.0.113.0/24: 7 addresses attacked within an hour, such as 203.0.113.1, 203.0.113.2, 203.0.113.3; that \
+          counts as 7 blocked addresses (threshold 8); the network has 0 ordinary clients"
         ]
     );
     let proposals = rotate(&mut fixture, 8..30, |record| logins(record, 6));

@@ -108,7 +108,7 @@ fn a_decision_contains_its_times_sensors_and_sample_flows() {
              not proven (0 of 2 completed handshakes): at most a throttle",
             "198.51.100.7: a decision needs 80 points; reported by 1 sensor",
             "198.51.100.7: throttle proposed 1 s ago; it can be proposed again in 5 min",
-            "198.51.100.7 is an unknown client: no host has seen it log in or use a website as a browser does, so it has no credit",
+            "198.51.100.7 is an unknown client: no host has seen it log in to SSH, mail or FTP, or use a website as a browser does",
         ]
     );
 }

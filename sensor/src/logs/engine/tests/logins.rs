@@ -141,7 +141,7 @@ fn old_refused_logins_are_shown_but_block_nobody() {
                 "{ATTACKER}: 8 lines of journal on web-1, the last 117 min ago: refused_login, such as user=root"
             ),
             format!(
-                "{ATTACKER} is an unknown client: no host has seen it log in or use a website as a browser does, so it has no credit"
+                "{ATTACKER} is an unknown client: no host has seen it log in to SSH, mail or FTP, or use a website as a browser does"
             )
         ]
     );
