@@ -91,6 +91,10 @@ impl Machine<'_> {
                 _ if command.starts_with("netguard run") => {
                     self.shell(&format!("{command} >/dev/null 2>&1 &"))
                 }
+                // On a busy machine, a role can take longer to start than these commands wait by default.
+                _ if matches!(command.split(' ').nth(1), Some("join" | "recover" | "restore")) => {
+                    self.shell(&format!("echo {token:?} | {command} --wait 10m"))
+                }
                 _ => self.shell(&format!("echo {token:?} | {command}")),
             };
             printed
