@@ -16,6 +16,8 @@ use std::{
 const STANDARD_INPUT: &str = "-";
 /// Layers of compression that are removed. A file with more of them is no capture.
 const MAX_LAYERS: usize = 3;
+/// Bytes by which the format of a file is recognised.
+const START_BYTES: usize = 32;
 const BUFFER_BYTES: usize = 256 << 10;
 /// Bytes of a program's error message that are reported at most.
 const MAX_ERROR_BYTES: u64 = 600;
@@ -29,6 +31,8 @@ impl CaptureInput {
         match self.0.fill_buf().unwrap_or_default() {
             [] | [b'\n', b'\r', b'\r', ..] => false,
             [0xef, 0xbb, 0xbf, ..] | [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => true,
+            // Some formats of captures begin with their name, which a zero byte ends.
+            start if start.iter().take(START_BYTES).any(|byte| *byte == 0) => false,
             start => start.iter().take(6).all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace()),
         }
     }
@@ -98,7 +102,7 @@ pub(crate) fn unpacked(
 ) -> Result<Box<dyn Read + Send>, FileError> {
     let failed = |error| FileError::Open { path: path.to_owned(), error };
     for _ in 0..MAX_LAYERS {
-        let mut start = vec![0; 6];
+        let mut start = vec![0; START_BYTES];
         let got = read_up_to(&mut source, &mut start).map_err(failed)?;
         start.truncate(got);
         let compression = COMPRESSIONS.iter().find(|known| start.starts_with(known.magic));

@@ -68,10 +68,8 @@ fn other_capture_formats_are_reported_with_a_program_that_converts_them() {
         place.run(&format!("editcap -F {kind} clean.pcap {kind}"));
         let output = place.read(kind);
         let message = errors(&output);
-        assert!(
-            !output.status.success() && (message.contains("editcap") || message.contains("text")),
-            "{kind}: {message}"
-        );
+        assert!(!output.status.success() && message.contains("editcap"), "{kind}: {message}");
+        assert_eq!(message.contains("it is text"), kind == "k12text", "{kind}: {message}");
     }
 }
 
